@@ -9,7 +9,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ciTool } from '../support/ci-tool.js';
 import type { Daemon } from '../support/daemon.js';
 import { canCreateHosts, Hosts, ipIn } from '../support/hosts.js';
-import { builtRelease, hasCommit, VERSION_0_4 } from '../support/previous-release.js';
 import { runFile } from '../support/programs.js';
 import { daemonOn, diagnosis, TIMEOUT_MS } from './members.js';
 
@@ -182,15 +181,6 @@ describe.skipIf(!canCreateHosts || !keepalived)(
       for (const daemon of [n1, n2])
         expect(await configured(daemon)).toContain('has no virtual address');
       expect(await n1.control('status')).not.toContain('Virtual address');
-    });
-
-    it.runIf(hasCommit(VERSION_0_4))('cannot be set while a member runs version 0.4', async () => {
-      await n3.stop();
-      n3.nextProgram = join(await builtRelease(VERSION_0_4), 'dist/microd/main.js');
-      await n3.start();
-      await n3.join(await n1.issueToken('n3'));
-
-      await expect(set(ADDRESS)).rejects.toThrow(/n3 runs a release without .* upgrade it first/);
     });
   },
 );

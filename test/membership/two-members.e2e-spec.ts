@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { hasHistory, previousRelease } from '../support/previous-release.js';
 
 const WAIT = { timeout: 30_000 };
 
@@ -65,51 +64,4 @@ it('replicates a restore, and repairs a stand-by that has lost its log', async (
   await expect.poll(() => copiesAt(voter), WAIT).toEqual(['c1', 'c2']);
   await voter.control('database', 'verify');
   expect(await itemsAt(standBy)).toContain('restored');
-});
-
-it.runIf(hasHistory).each([
-  ['stand-by', 'voter', 0, 1],
-  ['spare', 'spare', 1, 0],
-])('has a %s once the %s of version 0.5 is upgraded', async (role, _, first, changes) => {
-  const previous = join(await previousRelease(), 'dist/microd/main.js');
-  await using cluster = await DaemonCluster.prepare(2, { heartbeat: '500ms' });
-  const upgraded = cluster.members[first];
-  const current = upgraded.nextProgram;
-  for (const member of cluster.members) member.nextProgram = previous;
-  await Promise.all(cluster.members.map((member) => member.start()));
-  await cluster.member(1).bootstrap();
-  await cluster.join(cluster.member(2));
-  await untilRoles(cluster, 'voter spare');
-
-  // Without a handover, each member keeps its role.
-  await upgraded.kill();
-  upgraded.nextProgram = current;
-  await upgraded.start();
-
-  await untilRoles(cluster, `voter ${role}`);
-  const heartbeats = new Set<string>();
-  await expect
-    .poll(async () => {
-      const { metadata } = await upgraded.request('GET', '/core/1.0/cluster');
-      heartbeats.add(metadata[1].last_heartbeat);
-      return heartbeats.size;
-    }, WAIT)
-    .toBeGreaterThan(4);
-  const logs = await Promise.all(cluster.members.map((member) => member.log(1_000)));
-  expect(logs.join('\n').match(/database-role-changed/g) ?? []).toHaveLength(changes);
-});
-
-it.runIf(hasHistory)('has a spare again once the voter is rolled back to version 0.5', async () => {
-  await using cluster = await DaemonCluster.form(2);
-  const [voter] = cluster.members;
-  await untilRoles(cluster, 'voter stand-by');
-
-  await voter.kill();
-  voter.nextProgram = join(await previousRelease(), 'dist/microd/main.js');
-  await voter.start();
-
-  await untilRoles(cluster, 'voter spare');
-  expect((await cluster.member(2).tryControl('doctor')).out).toContain(
-    'Only c1 has a current copy',
-  );
 });

@@ -40,15 +40,12 @@ interface Entry {
   expiresAt: number;
 }
 
-/**
- * Without a key, it clears the namespace, or else the whole cache. Without a digest, it deletes the key. Version
- * 0.1 ignores the namespace, and can send the TTL as text.
- */
+/** Without a key, it clears the namespace, or else the whole cache. Without a digest, it deletes the key. */
 interface Change {
   readonly namespace?: string;
   readonly key?: string;
   readonly digest?: string;
-  readonly ttlMs?: number | string;
+  readonly ttlMs?: number;
 }
 
 @Injectable()
@@ -189,7 +186,7 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
     }
     const entry = this.entries.peek(key);
     if (entry?.digest === undefined || entry.digest !== digest) this.entries.delete(key);
-    else entry.expiresAt = Math.min(entry.expiresAt, performance.now() + Number(ttlMs));
+    else entry.expiresAt = Math.min(entry.expiresAt, performance.now() + ttlMs);
   }
 }
 

@@ -129,12 +129,12 @@ it('keeps a custom serializer, and leaves a Keyv on another store unchanged', as
   }
 });
 
-it('applies the invalidations of this release and of version 0.1', async () => {
+it('applies the invalidations of another member', async () => {
   const users = new Keyv({ store, namespace: 'users' });
   const cases = [
     [{}, [false, false]],
     [{ key: 'key' }, [false, true]],
-    [{ key: 'users:key', digest: 'other', ttlMs: '30000' }, [true, false]],
+    [{ key: 'users:key', digest: 'other', ttlMs: 30_000 }, [true, false]],
     [{ namespace: 'users' }, [true, false]],
     [{ namespace: '' }, [false, true]],
   ];

@@ -15,10 +15,9 @@ const MAX_PAUSE_MS = 50;
 /** How much longer than twice its pause the other members wait for an announcer, which may have crashed. */
 const TAKEOVER_MS = 250;
 
-/** Release 0.2.0 sends only the progress. */
 interface Message extends Progress {
-  readonly pauseMs?: number;
-  readonly reconcilers?: readonly string[];
+  readonly pauseMs: number;
+  readonly reconcilers: readonly string[];
 }
 
 export interface Notice {
@@ -67,7 +66,7 @@ export class ChangeNotices {
   }
 
   on(listener: (notice: Notice) => void): void {
-    this.bus.on<Message>(TOPIC, ({ sources, reconcilers = [], pauseMs = 0 }, { from }) =>
+    this.bus.on<Message>(TOPIC, ({ sources, reconcilers, pauseMs }, { from }) =>
       listener({
         concerns: (source) => sources?.includes(source) ?? true,
         isOwn: from === this.cluster.name,
@@ -81,7 +80,7 @@ export class ChangeNotices {
   }
 
   /** Leaves the announcing to the member that has read furthest. @returns whether that member has stopped announcing */
-  private follow({ pauseMs = 0, ...progress }: Message, from: string): boolean {
+  private follow({ pauseMs, ...progress }: Message, from: string): boolean {
     const { announced, isAnnouncer, cluster } = this;
     if (from === cluster.name || (announced && isAfter(announced, progress))) return false;
     if (isAnnouncer && announced && !isAfter(progress, announced) && cluster.name < from)

@@ -159,7 +159,13 @@ describe('@Reconcile()', () => {
 
     await expect
       .poll(() => {
-        get(ClusterBus).emit('services.changes', { epoch: 0, revision: 0, sources: null });
+        get(ClusterBus).emit('services.changes', {
+          epoch: 0,
+          revision: 0,
+          sources: null,
+          pauseMs: 0,
+          reconcilers: [],
+        });
         return reads.mock.calls.length;
       })
       .toBeGreaterThan(2);
@@ -185,7 +191,13 @@ describe('@OnChange()', () => {
 
     await expect
       .poll(() => {
-        get(ClusterBus).emit('services.changes', { epoch: 0, revision: 0, sources: null });
+        get(ClusterBus).emit('services.changes', {
+          epoch: 0,
+          revision: 0,
+          sources: null,
+          pauseMs: 0,
+          reconcilers: [],
+        });
         return reads.mock.calls.length;
       })
       .toBeGreaterThan(1);

@@ -104,7 +104,7 @@ function diagnoseWaiting(
       severity: 'warning',
       problem: `${summary}, which has ${jobs(waiting)} waiting for that member`,
       summary,
-      repair: `Check that ${member} is online, is not a witness, has a handler for the queue, and has a framework version after 0.4`,
+      repair: `Check that ${member} is online, is not a witness, and has a handler for the queue`,
     },
   ];
 }

@@ -7,7 +7,7 @@ import { ServiceRuntime } from '../common/service-runtime.js';
 import { LeaseNotices } from '../leases/lease-notices.js';
 import { JobTable } from './job-table.js';
 
-/** Carries a {@link WakeNotice}, or nothing if it is for all workers. Release 0.2.0 wakes its worker for both. */
+/** Carries a {@link WakeNotice}, or nothing if it is for all workers. */
 const TOPIC = 'services.queue-changed';
 const IDLE = 'services.queue-idle';
 const ENDED = 'services.jobs-ended';

@@ -164,22 +164,6 @@ it('starts a job with a short delay after its producer has stopped', async () =>
   expect(await queueOf(1).waitFor(id)).toBe(2);
 });
 
-it('exchanges notices with release 0.2.0, which only uses one topic without data', async () => {
-  const { cluster, queueOf } = await start(2, (number) =>
-    number === 1 ? [handler('work', () => 1)] : [],
-  );
-  const { get, sql } = of(cluster.member(2));
-  const noticed = deferred();
-  get(ClusterBus).on(TOPIC, () => noticed.resolve());
-  await queueOf(1).add('only-in-the-old-release');
-  await noticed;
-  await sql(
-    `INSERT INTO cluster_jobs (id, name, state, priority, created_at, run_at) VALUES ('a', 'work', 'waiting', 0, 0, 0)`,
-  );
-  get(ClusterBus).emit(TOPIC);
-  expect(await queueOf(2).waitFor('a')).toBe(1);
-});
-
 it('reconciles a row whose writer lacks the reconciler, or fails to add the job', async () => {
   const seen = [];
   const reconciler = provider(Reconcile(Device), ({ key }) => void seen.push(key.id));
@@ -224,6 +208,7 @@ it('lets one member add the jobs for the writers of all members, and another if 
     ...(await first.get(ChangeLog).head()),
     sources: [],
     pauseMs: 123,
+    reconcilers: [],
   });
   await heard;
   await second.sql('INSERT INTO devices DEFAULT VALUES');

@@ -4,17 +4,11 @@ import type { ClusterBus, ClusterState } from '@microcluster/nest';
 import type { LoggerService } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
 import { describeFailure } from '../common/service-error.js';
-import { legacyCopyOf, type LegacyEnvelope } from './legacy-format.js';
 import type { Envelope, MessageCodec } from './message-codec.js';
 import { PartJoiner, split, type Part } from './message-parts.js';
 
 /** `dropped`: the bus has dropped it for at least one member. `rejected`: it is too large or cannot be encoded. */
 type Outcome = 'published' | 'dropped' | 'rejected';
-
-interface Topics {
-  readonly current: string;
-  readonly legacy: string;
-}
 
 export interface BusChannelDeps {
   readonly bus: ClusterBus;
@@ -27,12 +21,10 @@ export interface BusChannelDeps {
 }
 
 export class BusChannel {
-  /** The format of each member's last message. */
-  private readonly formats = new Map<string, 'current' | 'legacy'>();
   /** By namespace. The cache saves a hash for each message. */
-  private readonly topics = new LRUCache<string, Topics>({
+  private readonly topics = new LRUCache<string, string>({
     max: 100,
-    memoMethod: (namespace) => this.topicsOf(namespace),
+    memoMethod: (namespace) => this.topicOf(namespace),
   });
 
   constructor(private readonly deps: BusChannelDeps) {}
@@ -46,19 +38,12 @@ export class BusChannel {
   /** @returns a function that unsubscribes */
   subscribe(namespace: string, listener: (envelope: Envelope, from: string) => void): () => void {
     const { bus, codec } = this.deps;
-    const topics = this.topics.memo(namespace);
     const joiner = new PartJoiner();
     const subscriptions = [
       bus.on('gap', ({ from }) => joiner.discard(from)),
-      bus.on<Part>(topics.current, (part, { from }) => {
-        this.formats.set(from, 'current');
+      bus.on<Part>(this.topics.memo(namespace), (part, { from }) => {
         const bytes = joiner.add(from, part);
         if (bytes !== undefined) listener(codec.decode(bytes), from);
-      }),
-      bus.on<LegacyEnvelope>(topics.legacy, (envelope, { from }) => {
-        if (envelope.isCopy) return;
-        this.formats.set(from, 'legacy');
-        listener(envelope, from);
       }),
     ];
     return () => subscriptions.forEach((unsubscribe) => unsubscribe());
@@ -80,20 +65,11 @@ export class BusChannel {
   }
 
   private async transmit(envelope: Envelope, member: string | undefined): Promise<Outcome> {
-    const { codec } = this.deps;
-    const recipients = member === undefined ? this.otherMembers : [member];
-    if (recipients.length === 0) return 'published';
-    const topics = this.topics.memo(envelope.message.nsp);
-    const bytes = codec.encode(envelope);
-    const sends = split(bytes).map((part) => this.emit(topics.current, part, member));
-    let copy: LegacyEnvelope | undefined;
-    for (const name of recipients) {
-      const format = this.formats.get(name);
-      if (format === 'current') continue;
-      const sent = this.emit(topics.legacy, (copy ??= legacyCopyOf(codec.decode(bytes))), name);
-      // A member that has sent nothing yet gets the copy only as a precaution, so the old limits are no error.
-      sends.push(format === 'legacy' ? sent : sent.catch(() => true));
-    }
+    if (member === undefined && this.otherMembers.length === 0) return 'published';
+    const topic = this.topics.memo(envelope.message.nsp);
+    const sends = split(this.deps.codec.encode(envelope)).map((part) =>
+      this.emit(topic, part, member),
+    );
     // Do not use `await`, which would keep the message in memory while its parts are queued.
     return Promise.all(sends).then((sent) => (sent.every(Boolean) ? 'published' : 'dropped'));
   }
@@ -116,10 +92,10 @@ export class BusChannel {
   }
 
   /** A client can choose the name of a dynamic namespace, and a topic has a length limit. */
-  private topicsOf(namespace: string): Topics {
+  private topicOf(namespace: string): string {
     const hash = createHash('sha256')
       .update(`${this.deps.server}\n${namespace}`)
       .digest('base64url');
-    return { current: `services.socket-io.v2.${hash}`, legacy: `services.socket-io.${hash}` };
+    return `services.socket-io.v2.${hash}`;
   }
 }

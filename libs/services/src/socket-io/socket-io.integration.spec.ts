@@ -1,8 +1,6 @@
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { ClusterBus } from '@microcluster/nest';
 import { Server } from 'socket.io';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { captureLog, deferred, of, startMember } from '../services.fixture.js';
 import { ClusterIoAdapter, ClusterSocketIoModule } from './index.js';
 import { connect, eventsOf, startServers } from './socket-io.fixture.js';
@@ -112,27 +110,6 @@ it('serves the last disconnect listener of a removed namespace', async () => {
   nsp.emit('left');
   await once(staying, 'left');
   expect(await server(2).of('/removed').fetchSockets()).toHaveLength(2);
-});
-
-it('exchanges messages in the format of version 0.1', async () => {
-  const nsp = server(1).of('/old');
-  const client = await connect(`${addresses[0]}/old`);
-  nsp.sockets.get(client.id).data = { at: new Date(1), roles: new Set(), id: 1n };
-  const topic = `services.socket-io.${createHash('sha256').update('0/socket.io\n/old').digest('base64url')}`;
-  const bus = cluster.member(2).get(ClusterBus);
-  const response = deferred();
-  onTestFinished(
-    bus.on(topic, ({ message, requester }) => requester === 'old' && response.resolve(message)),
-  );
-  const opts = { rooms: [], except: [], flags: {} };
-  const send = (type, data) =>
-    bus.emit(topic, { message: { uid: 'old', nsp: '/old', type, data } });
-  send(3, { opts, packet: { type: 2, data: ['news', 1] } });
-  expect(await once(client, 'news')).toEqual([1]);
-  send(7, { opts, requestId: 'a' });
-  expect((await response).data.sockets[0].data).toEqual({ at: new Date(1), roles: {}, id: '1' });
-  // The response makes n2 known as a current member again.
-  await server(1).fetchSockets();
 });
 
 it('delivers a burst and a large message', async () => {

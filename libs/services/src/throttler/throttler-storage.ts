@@ -18,15 +18,15 @@ export interface ClusterThrottlerOptions {
 export const THROTTLER_SETTINGS = 'the options of ClusterThrottlerModule';
 
 const HITS = 'services.throttler-hits';
-/** Rejected requests that have started a period. Version 0.1 would count them if they were among the hits. */
+/** Rejected requests that have started a period. They do not count as hits. */
 const PERIODS = 'services.throttler-periods';
 /** Keeps a message well below the size limit of the bus. */
 const MAX_BATCH = 1_000;
 /** Longer keys are hashed, because a custom `generateKey` may include text from the client. */
 const MAX_KEY_LENGTH = 200;
 
-/** `id` identifies the throttler and the key. Version 0.1 sends and reads only the first three values. */
-type Hit = readonly [id: string, ttlMs: number, blockMs: number, key?: string];
+/** `id` identifies the throttler and the key. */
+type Hit = readonly [id: string, ttlMs: number, blockMs: number, key: string];
 
 @Injectable()
 export class ClusterThrottlerStorage implements ThrottlerStorage {
@@ -46,7 +46,7 @@ export class ClusterThrottlerStorage implements ThrottlerStorage {
     this.states = new LRUCache({ maxSize: maxKeys, sizeCalculation: () => 1 });
     bus.on<Hit[]>(HITS, (hits) => {
       for (const [id, ttlMs, blockMs, key] of hits)
-        this.windowOf(id, key).addRemote(duration(ttlMs), duration(blockMs), now());
+        this.windowOf(id, key).addRemote(ttlMs, blockMs, now());
     });
     bus.on<Hit[]>(PERIODS, (hits) => {
       for (const [id, ttlMs, , key] of hits) this.windowOf(id, key).state.startPeriod(ttlMs, now());
@@ -93,10 +93,9 @@ export class ClusterThrottlerStorage implements ThrottlerStorage {
     return this.findings.describe('rate limits are counted separately there');
   }
 
-  private windowOf(id: string, key: string | undefined): HitWindow {
+  private windowOf(id: string, key: string): HitWindow {
     let window = this.windows.get(id);
     if (window === undefined) this.windows.set(id, (window = new HitWindow()));
-    if (key === undefined) return window;
     const shared = this.states.get(key);
     if (shared === undefined) this.states.set(key, window.state);
     else window.state = shared;

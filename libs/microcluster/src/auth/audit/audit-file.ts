@@ -1,6 +1,6 @@
 /**
  * The file `audit.json`. Each line is a list of changes. The first line replaces the file atomically, and the others are
- * appended. Version 0.4 reads a file that has only the first line.
+ * appended.
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -37,10 +37,6 @@ export class AuditFile {
   /** Whether {@link append} may be called. */
   get hasRoom(): boolean {
     return this.appended < MAX_APPENDED;
-  }
-
-  get hasAppended(): boolean {
-    return this.appended > 0 && this.appended < Infinity;
   }
 
   async read(onDeleted: (error: unknown) => void): Promise<readonly EntryChange[]> {

@@ -262,16 +262,6 @@ describe('the file', () => {
     expect((await stat(path.join(directory, 'audit.json'))).size).toBeLessThan(2.5 * MAX_APPENDED);
     expect((await start()).local.in('stored', 'pending')).toEqual(local.in('stored'));
   });
-
-  it('has the format of version 0.4 after a shutdown', async () => {
-    const { trail, file } = await withEntries(3);
-
-    await trail.beforeApplicationShutdown();
-
-    expect(JSON.parse(await readFile(file, 'utf8'))).toMatchObject(
-      Array.from({ length: 3 }, () => ({ entry: { outcome: 'succeeded' }, isStored: false })),
-    );
-  });
 });
 
 it('drops the oldest undelivered entry of the same outcome when the file is full', () => {

@@ -95,7 +95,7 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
     this.isClosed = true;
     clearTimeout(this.retry);
     this.endPeriod();
-    await this.deps.local.close();
+    await this.deps.local.save();
   }
 
   /** Counts a failed or denied attempt. Returns whether the entry is to be stored. */

@@ -21,7 +21,6 @@ export class LocalEntries {
   private readonly writes = new SerialQueue();
   private readonly file: AuditFile;
   private unsaved: EntryChange[] = [];
-  private isClosing = false;
 
   constructor(
     directory: string,
@@ -69,22 +68,14 @@ export class LocalEntries {
     const { file } = this;
     return this.writes.run(async () => {
       const changes = this.unsaved;
-      if (changes.length === 0 && !(this.isClosing && file.hasAppended)) return;
+      if (changes.length === 0) return;
       this.unsaved = [];
       try {
-        await (file.hasRoom && !this.isClosing
-          ? file.append(changes)
-          : file.replace(this.contents()));
+        await (file.hasRoom ? file.append(changes) : file.replace(this.contents()));
       } catch (error) {
         this.logger.error({ event: 'audit-file-failed', error });
       }
     });
-  }
-
-  /** Saves the file as one line from now on, which version 0.4 can read after a rollback. */
-  close(): Promise<void> {
-    this.isClosing = true;
-    return this.save();
   }
 
   private contents(): EntryChange[] {
