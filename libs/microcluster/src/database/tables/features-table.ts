@@ -67,12 +67,8 @@ export class FeaturesTable {
   /** The features that the current members had at their last start. */
   async releases(): Promise<FeatureRelease[]> {
     if (!(await hasTable(this.executor, 'core_feature_releases'))) return [];
-    // A member can announce its features before the framework's migrations have renamed the member table.
-    const members = (await hasTable(this.executor, 'core_cluster_members'))
-      ? 'core_cluster_members'
-      : 'internal_cluster_members';
     const rows = await this.executor.query(
-      `SELECT name AS member, feature, version FROM core_feature_releases JOIN ${members} ON id = member_id
+      `SELECT name AS member, feature, version FROM core_feature_releases JOIN core_cluster_members ON id = member_id
          ORDER BY name, feature`,
     );
     return rows.map((row) => releaseRow.parse(row));

@@ -100,6 +100,5 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_schema_compatibility', 'rows'),
   frameworkTable('core_database_epoch', 'rows'),
   frameworkTable('internal_cluster_members', 'rows'),
-  frameworkTable('internal_cluster_members_new', 'rows'),
   frameworkTable('internal_token_records', 'definition'),
 ]);

@@ -185,30 +185,4 @@ describe('a database from before migration 2', () => {
       { id: 10 },
     ]);
   });
-
-  it('merges the side table of upgraded members, and drops it with its triggers', async () => {
-    for (const statement of [
-      'CREATE TABLE internal_cluster_members_new (id INTEGER PRIMARY KEY, name TEXT, address TEXT, certificate TEXT, schema_internal INTEGER, schema_external INTEGER, heartbeat DATETIME, role TEXT)',
-      `INSERT INTO internal_cluster_members_new SELECT id, name, address, certificate, 1, schema - 1, heartbeat, role FROM internal_cluster_members`,
-      `UPDATE internal_cluster_members_new SET schema_internal = 6 WHERE name = 'b'`,
-      `CREATE TRIGGER internal_cluster_member_added AFTER INSERT ON internal_cluster_members BEGIN INSERT INTO internal_cluster_members_new (name) VALUES (new.name); END`,
-      `CREATE TRIGGER internal_cluster_member_removed AFTER DELETE ON internal_cluster_members BEGIN DELETE FROM internal_cluster_members_new WHERE name = old.name; END`,
-    ]) {
-      await session.execute(statement);
-    }
-
-    await applyMigrations(session, target);
-
-    await expectFinalSchema();
-    expect(
-      await session.query('SELECT name, schema_internal FROM core_cluster_members ORDER BY name'),
-    ).toEqual([
-      { name: 'a', schema_internal: 1 },
-      { name: 'b', schema_internal: 6 },
-    ]);
-    const leftovers = await session.query(
-      `SELECT name FROM sqlite_master WHERE name LIKE 'internal_%' OR type = 'trigger'`,
-    );
-    expect(leftovers).toEqual([]);
-  });
 });

@@ -2,7 +2,6 @@
 import { encodeExtensionsCell } from '../../../protocol/extensions-cell.js';
 import type { SqlExecutor } from '../../../settings/schema-update.js';
 import { createSchemas } from '../../tables/schema-versions.js';
-import { createSplitMembers } from '../../tables/split-members.js';
 
 /** The inputs of an internal migration, other than the database. */
 export interface InternalMigrationContext {
@@ -82,26 +81,31 @@ async function splitSchemaVersions(
        SELECT id, CASE version WHEN 1 THEN 1 ELSE version - 1 END, version > 1, updated_at FROM schemas ORDER BY id`,
   );
   await createSplitMembers(executor, 'internal_cluster_members_split');
-  await adoptSideTable(executor);
   await swapTable(executor, 'schemas_new', 'schemas');
   await swapTable(executor, 'internal_cluster_members_split', 'internal_cluster_members');
 }
 
-/**
- * While a cluster is upgraded to this migration, the upgraded members keep the split versions in a side table, which
- * two triggers maintain. The versions in the side table take precedence.
- */
-async function adoptSideTable(executor: SqlExecutor): Promise<void> {
-  await executor.execute('DROP TRIGGER IF EXISTS internal_cluster_member_added');
-  await executor.execute('DROP TRIGGER IF EXISTS internal_cluster_member_removed');
-  if (!(await hasColumn(executor, 'internal_cluster_members_new', 'schema_internal'))) return;
+/** Creates the member table with two schema versions, and fills it from the original table, which has one. */
+async function createSplitMembers(executor: SqlExecutor, table: string): Promise<void> {
   await executor.execute(
-    `UPDATE internal_cluster_members_split SET (schema_internal, schema_external) =
-         (SELECT side.schema_internal, side.schema_external FROM internal_cluster_members_new AS side
-            WHERE side.name = internal_cluster_members_split.name)
-       WHERE name IN (SELECT name FROM internal_cluster_members_new)`,
+    `CREATE TABLE ${table} (
+  id              INTEGER  PRIMARY KEY AUTOINCREMENT NOT NULL,
+  name            TEXT     NOT NULL,
+  address         TEXT     NOT NULL,
+  certificate     TEXT     NOT NULL,
+  schema_internal INTEGER  NOT NULL,
+  schema_external INTEGER  NOT NULL,
+  heartbeat       DATETIME NOT NULL,
+  role            TEXT     NOT NULL,
+  UNIQUE (name),
+  UNIQUE (certificate)
+)`,
   );
-  await executor.execute('DROP TABLE internal_cluster_members_new');
+  await executor.execute(
+    `INSERT INTO ${table} (id, name, address, certificate, schema_internal, schema_external, heartbeat, role)
+       SELECT id, name, address, certificate, 1, schema - 1, heartbeat, role
+         FROM internal_cluster_members ORDER BY id`,
+  );
 }
 
 /** Replaces table `to` with table `from`. Keeps the AUTOINCREMENT counter, and does not rewrite references to `to`. */

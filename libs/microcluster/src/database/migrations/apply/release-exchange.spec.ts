@@ -53,21 +53,20 @@ async function expectUpgrade(): Promise<void> {
   ]);
 }
 
-describe.each([2, 3, 4, 5, 6])('a cluster at internal version %i', (version) => {
+/** Creates a database at an internal version, with the members `a` and `b`. */
+async function createCluster(version: number): Promise<void> {
+  for (const [index, update] of INTERNAL_MIGRATIONS.slice(0, version).entries()) {
+    await update(session, TARGET);
+    await session.execute('INSERT INTO schemas (version, type, updated_at) VALUES (?, 0, 0)', [
+      index + 1,
+    ]);
+    if (index === 0) await insertMembers('schema_internal, schema_external', `${version}, 0`);
+  }
+}
+
+describe.each([5, 6])('a cluster at internal version %i', (version) => {
   it('waits for its last member, then proceeds', async () => {
-    for (const [index, update] of INTERNAL_MIGRATIONS.slice(0, Math.min(version, 4)).entries()) {
-      await update(session, TARGET);
-      await session.execute('INSERT INTO schemas (version, type, updated_at) VALUES (?, 0, 0)', [
-        index + 1,
-      ]);
-    }
-    await insertMembers('schema_internal, schema_external', `${version}, 0`);
-    for (const [index, update] of INTERNAL_MIGRATIONS.slice(4, version).entries()) {
-      await update(session, TARGET);
-      await session.execute('INSERT INTO schemas (version, type, updated_at) VALUES (?, 0, 0)', [
-        index + 5,
-      ]);
-    }
+    await createCluster(version);
 
     expect(await storedVersions(session, 'a')).toEqual({ internal: version, external: 0 });
     await expectUpgrade();
@@ -79,36 +78,10 @@ describe.each([2, 3, 4, 5, 6])('a cluster at internal version %i', (version) => 
   });
 });
 
-describe('a cluster from before migration 2', () => {
-  beforeEach(async () => {
-    for (const sql of [
-      'CREATE TABLE schemas (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, version INTEGER NOT NULL, updated_at DATETIME NOT NULL, UNIQUE (version))',
-      'INSERT INTO schemas (version, updated_at) VALUES (1, 0)',
-      'CREATE TABLE internal_token_records (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, name TEXT NOT NULL, secret TEXT NOT NULL)',
-      'CREATE TABLE internal_cluster_members (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, name TEXT NOT NULL, address TEXT NOT NULL, certificate TEXT NOT NULL, schema INTEGER NOT NULL, heartbeat DATETIME NOT NULL, role TEXT NOT NULL, UNIQUE (name), UNIQUE (certificate))',
-    ]) {
-      await session.execute(sql);
-    }
-    await insertMembers('schema', '1');
-  });
+it.each([1, 4])('rejects the internal version %i, and says what to do', async (version) => {
+  await createCluster(version);
 
-  it('waits for its last member, then proceeds', async () => {
-    await expectUpgrade();
-    expect(
-      await session.query(`SELECT name FROM sqlite_master WHERE name LIKE 'internal_%'`),
-    ).toEqual([]);
-  });
-
-  it('tracks joins and removals by members on the old release', async () => {
-    await start('a');
-    await session.execute(`DELETE FROM internal_cluster_members WHERE name = 'b'`);
-    await session.execute(
-      `INSERT INTO internal_cluster_members (name, address, certificate, schema, heartbeat, role)
-         VALUES ('c', '10.0.0.3:1', 'cert-c', 1, '0001-01-01 00:00:00+00:00', 'spare')`,
-    );
-
-    expect(await start('a')).toEqual({ kind: 'wait', blockedBy: ['c'] });
-  });
+  await expect(storedVersions(session, 'a')).rejects.toThrow('Upgrade the Go application');
 });
 
 it('fails the start of a member whose row was deleted', async () => {
