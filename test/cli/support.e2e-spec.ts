@@ -3,13 +3,9 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { appendFile, mkdtemp, readdir, readFile, stat, writeFile } from 'node:fs/promises';
-import { createServer, request as forward } from 'node:http';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { MicroclusterClient } from '@microcluster/nest/client';
-import { ArchiveContents } from '../../libs/microcluster/src/operations/support/archive-contents.js';
-import { collectMember } from '../../libs/microcluster/src/operations/support/collect-member.js';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
@@ -150,34 +146,6 @@ it('collects from all members, and leaves out secrets and application data', asy
     /^nodejs_heap_space_size_used_bytes\{space="old"\}/m,
   );
   expect(files['members/c2/details.json']).toContain(process.versions.node);
-});
-
-it('collects events and metrics from a release without the support endpoint', async () => {
-  const socketPath = join(cluster.directory, 'earlier.socket');
-  const earlier = createServer(({ url = '', headers }, response) => {
-    const path = url.replace('/core/internal/support', '/core/internal/unknown');
-    forward({ socketPath: c2.socketPath, path, headers }, (reply) => {
-      reply.pipe(response.writeHead(reply.statusCode ?? 0, reply.headers));
-    }).end();
-  });
-  await once(earlier.listen(socketPath), 'listening');
-  const client = new MicroclusterClient({ socketPath });
-  const contents = new ArchiveContents();
-  try {
-    await collectMember(client, 'c2', contents, {
-      timeoutMs: 60_000,
-      signal: new AbortController().signal,
-    });
-  } finally {
-    await client.close();
-    earlier.close().closeAllConnections();
-  }
-  expect(contents.missing).toEqual([
-    { item: 'c2/details.json', reason: expect.stringContaining('earlier release') },
-  ]);
-  expect(contents.files.get('c2/events.jsonl')).toContain('"feature":"billing"');
-  expect(contents.files.get('c2/metrics.txt')).toContain('microcluster_info{name="c2"');
-  expect([...contents.files.values()].join()).not.toContain(PLANTED.customer);
 });
 
 it('works without a quorum, and says which member is down', async () => {

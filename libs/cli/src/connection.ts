@@ -121,7 +121,7 @@ export function request(settings: Settings, ...args: RequestArguments): Promise<
   return withDaemon(settings, (daemon) => daemon.request(...args));
 }
 
-/** Like {@link request}, for endpoints that Go members and earlier releases do not have. */
+/** Like {@link request}, for endpoints that Go members do not have. */
 export async function requestCurrent(
   settings: Settings,
   ...args: RequestArguments

@@ -196,7 +196,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
    * Opens or moves one of this member's servers, and leaves the others as they are. The change persists.
    *
    * @param options.address the `ip:port` to listen on. Default: the address that the application declares.
-   * @throws MicroclusterClientError 404 from a Go member or an earlier release, which changes nothing
+   * @throws MicroclusterClientError 404 from a Go member, which changes nothing
    */
   openServer(name: string, options?: CallOptions & { readonly address?: string }): Promise<void> {
     return this.withClient((client) => client.openServer(name, options));

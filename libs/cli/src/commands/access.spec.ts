@@ -36,9 +36,9 @@ describe('console', () => {
     expect(requests[1]?.[2]).toEqual({ name: 'night shift', scopes: ['viewer', 'backup'] });
   });
 
-  it('explains that an earlier release does not support it', async () => {
+  it('explains that a Go daemon does not support it', async () => {
     const unknown = { status: 404, error: 'not found' };
-    expect(await microctl(['console'], [unknown, unknown])).toMatchObject({
+    expect(await microctl(['console'], [unknown])).toMatchObject({
       code: 1,
       out: '',
       err: expect.stringContaining('Upgrade it first'),

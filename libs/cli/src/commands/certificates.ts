@@ -31,7 +31,7 @@ export async function setCertificate(
   if (name === 'cluster' && late.length > 0) {
     settings.terminal.err(
       'A member gets the new key when it proves its own. If you no longer trust one of these machines, remove it ' +
-        'and rotate again. A Go member or an earlier release cannot catch up: copy cluster.crt and cluster.key to ' +
+        'and rotate again. A Go member cannot catch up: copy cluster.crt and cluster.key to ' +
         'its state directory, and restart it.\n',
     );
   }

@@ -1,6 +1,5 @@
 /** `microctl console`: prints a single-use login link, or the setup link of a machine that has one. */
 import { userInfo } from 'node:os';
-import { isClientError } from '@microcluster/nest/client';
 import {
   LOGIN_LINKS_PATH,
   loginLinkSchema,
@@ -9,7 +8,7 @@ import {
   type SetupLink,
 } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { parseResponse, request, requestCurrent } from '../connection.js';
+import { parseResponse, requestCurrent } from '../connection.js';
 import type { Settings } from '../settings.js';
 import type { Environment } from '../target.js';
 import { parseScopes, timeCell } from './access.js';
@@ -47,16 +46,11 @@ export async function printLoginLink(
   print(settings, link, effect);
 }
 
-/** Only the control socket reveals the setup code. An earlier release has none. */
+/** Only the control socket reveals the setup code. */
 async function setupLink(settings: Settings): Promise<SetupLink['link']> {
   if (settings.remote !== undefined) return null;
-  try {
-    const response = await request(settings, 'GET', SETUP_LINK_PATH);
-    return parseResponse(setupLinkSchema, 'the setup link', response).link;
-  } catch (error) {
-    if (isClientError(error) && error.status === 404) return null;
-    throw error;
-  }
+  const response = await requestCurrent(settings, 'GET', SETUP_LINK_PATH);
+  return parseResponse(setupLinkSchema, 'the setup link', response).link;
 }
 
 function print(

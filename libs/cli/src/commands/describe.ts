@@ -31,7 +31,7 @@ async function configurationOf(daemon: Connection): Promise<object> {
     return parseResponse(configuration, `GET ${CONFIGURATION}`, response);
   } catch (error) {
     // Return nothing for Go members before 3.1, which have no such endpoint.
-    if (isClientError(error, 'REPLIED') && error.status === 404) return {};
+    if (isClientError(error) && error.peerKind === 'go') return {};
     throw error;
   }
 }

@@ -13,7 +13,7 @@ import type { Settings } from '../settings.js';
 
 const MIB = 1024 * 1024;
 
-/** The daemon is a Go member or an older release. None of the input has been consumed. */
+/** The daemon is a Go member. None of the input has been consumed. */
 export class ImportUnsupportedError extends Error {
   override readonly name = 'ImportUnsupportedError';
 
@@ -73,6 +73,8 @@ async function runImport<T>(
     });
   } catch (error) {
     if (signal.aborted) throw new InterruptedError(error);
-    throw isClientError(error) && error.status === 404 ? new ImportUnsupportedError(error) : error;
+    throw isClientError(error) && error.peerKind === 'go'
+      ? new ImportUnsupportedError(error)
+      : error;
   }
 }

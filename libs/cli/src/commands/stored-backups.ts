@@ -100,7 +100,7 @@ export function describeBackup({ created, member, application, schema }: BackupH
   );
 }
 
-/** `undefined` if there is no daemon, if it is of an earlier release, or if the API token lacks the scope. */
+/** `undefined` if there is no daemon, if it is a Go daemon, or if the API token lacks the scope. */
 async function daemonSettings(settings: Settings): Promise<DaemonBackupSettings | undefined> {
   if (settings.stateDir === '' && settings.remote === undefined) return undefined;
   const options = { timeoutMs: DAEMON_TIMEOUT_MS, signal: settings.signal };

@@ -15,7 +15,6 @@ import {
   perform,
   performRaw,
   urlOf,
-  type BufferedReply,
   type Exchange,
   type HttpMethod,
   type RawReply,
@@ -23,7 +22,7 @@ import {
 } from './exchange.js';
 import type { KeepAliveConnection } from './http-connection.js';
 import { isUnknownPath, otherPathOf } from './moved-paths.js';
-import { readEnvelope, type ReplyText } from './read-envelope.js';
+import { readEnvelope } from './read-envelope.js';
 import { timeoutQuery } from './timeout-query.js';
 import { openWebSocket, type WebSocketOptions } from './web-socket.js';
 import { wireFormat, type SchemaName, type WireValue } from './wire-format.js';
@@ -131,7 +130,7 @@ export class MicroclusterClient {
   async #requestEnvelope(method: HttpMethod, path: string, options: BodyOptions): Promise<unknown> {
     const exchange = this.#exchange(method, path, options);
     const url = urlOf(this.#endpoint, exchange);
-    return readEnvelope(textOf(await perform(this.#endpoint, exchange, this.#keepAlive)), url);
+    return readEnvelope(await perform(this.#endpoint, exchange, this.#keepAlive), url);
   }
 
   /**
@@ -287,7 +286,7 @@ export class MicroclusterClient {
    * `PUT /core/1.0/daemon/servers/{name}`: opens or moves one server, and leaves the others as they are.
    *
    * @param options.address the `ip:port` to listen on. Default: the address that the application declares.
-   * @throws MicroclusterClientError 404 from a Go member or an earlier release, which changes nothing
+   * @throws MicroclusterClientError 404 from a Go member, which changes nothing
    */
   async openServer(
     name: string,
@@ -300,7 +299,7 @@ export class MicroclusterClient {
   /**
    * `DELETE /core/1.0/daemon/servers/{name}`: closes one server, and leaves the others as they are.
    *
-   * @throws MicroclusterClientError 404 from a Go member or an earlier release, which changes nothing
+   * @throws MicroclusterClientError 404 from a Go member, which changes nothing
    */
   async closeServer(name: string, options?: RequestOptions): Promise<void> {
     await this.request('DELETE', serverPath(name), options);
@@ -430,7 +429,7 @@ export class MicroclusterClient {
     const url = urlOf(this.#endpoint, exchange);
     const reply = await perform(this.#endpoint, exchange);
     // A success has no body, not even an envelope.
-    if (reply.status !== 200 || reply.text !== '') readEnvelope(textOf(reply), url);
+    if (reply.status !== 200 || reply.text !== '') readEnvelope(reply, url);
   }
 
   /** `GET /core/internal/sql`: the database as SQL text. Not on the Core API port. */
@@ -539,18 +538,4 @@ function forced<Options extends RequestOptions & { readonly force?: boolean }>({
 /** For a request that runs hooks. A caller that passes its own `query` decides whether to state the timeout. */
 function statingTimeout<Options extends RequestOptions>(options: Options): Options {
   return { query: timeoutQuery(options.timeoutMs), ...options };
-}
-
-function textOf({ status, statusText, headers, text }: BufferedReply): ReplyText {
-  const retryAfter = headers['retry-after'];
-  const reason = headers['x-microcluster-reason'];
-  const code = headers['x-microcluster-error'];
-  return {
-    status,
-    statusText,
-    text,
-    retryAfter: typeof retryAfter === 'string' ? retryAfter : undefined,
-    reason: typeof reason === 'string' ? reason : undefined,
-    code: typeof code === 'string' ? code : undefined,
-  };
 }

@@ -2,6 +2,7 @@
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { parseJson } from '../protocol/json.js';
+import { peerKindOf } from './peer-kind.js';
 
 /** An unparsed response. */
 export interface ReplyText {
@@ -10,12 +11,8 @@ export interface ReplyText {
   /** Reason phrase of the status line. */
   readonly statusText: string;
   readonly text: string;
-  /** Value of the header `Retry-After`. */
-  readonly retryAfter?: string | undefined;
-  /** Value of the header `X-Microcluster-Reason`. */
-  readonly reason?: string | undefined;
-  /** Value of the header `X-Microcluster-Error`. */
-  readonly code?: string | undefined;
+  /** With lowercase names. Without them, an error has no retry delay, no reason and no kind of peer. */
+  readonly headers?: Readonly<Record<string, unknown>>;
 }
 
 /**
@@ -25,10 +22,12 @@ export interface ReplyText {
  * @throws MicroclusterClientError `REPLIED` with the peer's status and message, or `BAD_REPLY`
  */
 export function readEnvelope(reply: ReplyText, url: string): unknown {
-  const { status, statusText, text } = reply;
-  const retryAfterMs = retryDelay(reply.retryAfter);
+  const { status, statusText, text, headers } = reply;
+  const retryAfterMs = retryDelay(headerOf(reply, 'retry-after'));
   const body = parseOrUndefined(text);
-  const reason = isOutcomeUnknown(reply, body) ? 'OUTCOME_UNKNOWN' : reply.reason;
+  const reason = isOutcomeUnknown(reply, body)
+    ? 'OUTCOME_UNKNOWN'
+    : headerOf(reply, 'x-microcluster-reason');
   if (!isEnvelope(body)) {
     if (status !== 200) {
       throw MicroclusterClientError.replied(
@@ -46,7 +45,15 @@ export function readEnvelope(reply: ReplyText, url: string): unknown {
   }
   if (body.type === 'error') {
     const message = typeof body.error === 'string' && body.error !== '' ? body.error : statusText;
-    throw MicroclusterClientError.replied(status, message, body.metadata, retryAfterMs, reason);
+    const kind = headers && peerKindOf(status, headers);
+    throw MicroclusterClientError.replied(
+      status,
+      message,
+      body.metadata,
+      retryAfterMs,
+      reason,
+      kind,
+    );
   }
   return body.metadata;
 }
@@ -61,10 +68,15 @@ export function parseErrorEnvelope(
   return { error: body.error, metadata: body.metadata };
 }
 
+function headerOf({ headers }: ReplyText, name: string): string | undefined {
+  const value = headers?.[name];
+  return typeof value === 'string' ? value : undefined;
+}
+
 /** A route without the envelope has the code in its body. */
-function isOutcomeUnknown({ code }: ReplyText, body: unknown): boolean {
+function isOutcomeUnknown(reply: ReplyText, body: unknown): boolean {
   const hasCode = typeof body === 'object' && body !== null && 'errorCode' in body;
-  return (hasCode ? body.errorCode : code) === 'OUTCOME_UNKNOWN';
+  return (hasCode ? body.errorCode : headerOf(reply, 'x-microcluster-error')) === 'OUTCOME_UNKNOWN';
 }
 
 /** Converts a `Retry-After` header, in seconds or as a date, to milliseconds (RFC 9110 10.2.3). */

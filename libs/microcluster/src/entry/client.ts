@@ -10,6 +10,7 @@ export {
   isClientError,
   MicroclusterClientError,
   type ClientErrorCode,
+  type PeerKind,
 } from '../errors/client-error.js';
 export { minimumTlsVersion, type MemberTarget, type SocketTarget } from '../client/endpoint.js';
 export {

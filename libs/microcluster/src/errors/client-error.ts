@@ -22,6 +22,9 @@ export type ClientErrorCode =
   | 'UNTRUSTED'
   | 'BAD_REPLY';
 
+/** The implementation that a daemon runs: this framework, or Go Microcluster. */
+export type PeerKind = 'nest' | 'go';
+
 const STATUS: Readonly<Record<Exclude<ClientErrorCode, 'REPLIED'>, number>> = {
   UNREACHABLE: 503,
   DISCONNECTED: 503,
@@ -55,6 +58,8 @@ export class MicroclusterClientError extends Error {
      * and no response arrived. Go members send no reasons.
      */
     readonly reason?: string,
+    /** The implementation that has responded, if the response shows it. */
+    readonly peerKind?: PeerKind,
   ) {
     super(message, options);
   }
@@ -66,6 +71,7 @@ export class MicroclusterClientError extends Error {
     details?: unknown,
     retryAfterMs?: number,
     reason?: string,
+    peerKind?: PeerKind,
   ): MicroclusterClientError {
     return new MicroclusterClientError(
       'REPLIED',
@@ -75,6 +81,7 @@ export class MicroclusterClientError extends Error {
       details,
       retryAfterMs,
       reason,
+      peerKind,
     );
   }
 

@@ -49,11 +49,11 @@ export const backupDownloadSchema = z.object({
 });
 export type BackupDownload = z.output<typeof backupDownloadSchema>;
 
-/** A path of its own, because a daemon of an earlier release would ignore a parameter, and restore the backup. */
+/** Describes a restore without changing anything. */
 export const RESTORE_PREVIEW_PATH = '/core/control/restore-preview';
 
-/** Describes what a restore does with the rows of absent members. Daemons up to 0.3 omit it. */
-const orphanedRows = z.array(z.string()).optional();
+/** Describes what a restore does with the rows of absent members. */
+const orphanedRows = z.array(z.string());
 
 export const restorePreviewSchema = z.object({
   /** The tables that a restore would drop, and that the backup lacks. */

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 
 export const COMMANDS_PATH = '/core/control/commands';
-/** Runs a command on the member in `?target=`. It is a separate path, because 0.4 ignores that parameter on the other. */
+/** Runs a command on the member in `?target=`. */
 export const TARGETED_COMMANDS_PATH = '/core/internal/commands';
 
 /** Response of `GET /core/control/commands`. */

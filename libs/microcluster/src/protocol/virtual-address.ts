@@ -22,7 +22,7 @@ export type ClusterVirtualAddress = z.output<typeof clusterVirtualAddressSchema>
 export const addressCheckSchema = z.object({
   /** Why the member could not hold the address. */
   objection: z.string().nullable(),
-  /** The MAC addresses of the member's machine. Version 0.5 omits them. */
-  macs: z.array(z.string()).optional(),
+  /** The MAC addresses of the member's machine. */
+  macs: z.array(z.string()),
 });
 export type AddressCheck = z.output<typeof addressCheckSchema>;

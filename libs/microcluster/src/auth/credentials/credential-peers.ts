@@ -1,5 +1,6 @@
 /** The requests that members send each other about credentials. None of them needs a quorum. */
 import { z } from 'zod';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { PeerRoundRobin } from '../../cluster/peers/peer-round-robin.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import { revocationSchema, type Revocation } from '../../database/tables/credentials-tables.js';
@@ -62,8 +63,7 @@ export class CredentialPeers {
       client.request('GET', MEMBER_SESSIONS_PATH, options).then(
         (reply) => parseValue(memberSessionsSchema, reply, 'list of sessions'),
         (error: unknown) => {
-          // Ignore a 404, because a Go member or an earlier release has no sessions.
-          if (!isClientError(error, 'REPLIED') || error.status !== 404) throw error;
+          if (!isGoPeer(error)) throw error;
           return { management_url: null, sessions: [] };
         },
       ),

@@ -50,7 +50,7 @@ it.each<[string, Finding, string, string]>([
     'wait',
     '"n1" cannot reach it there: timeout',
   ],
-  ['could not follow', unsupported, 'reject', '"n1" is a Go member or runs an earlier release'],
+  ['could not follow', unsupported, 'reject', '"n1" is a Go member, and'],
   ['has excluded it in a recovery', { ...peer, kind: 'distrusts' }, 'wait', 'does not trust'],
 ])('keeps the only voter in place if the spare %s', (_, finding, kind, reason) => {
   expect(decide(['voter', 'spare'], [finding])).toMatchObject({

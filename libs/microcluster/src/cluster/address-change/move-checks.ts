@@ -1,6 +1,7 @@
 /** Probes a mover's addresses, from this member and from the others. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
@@ -71,7 +72,7 @@ export async function collectFindings(
     const { name, address } = reply.member;
     if ('answer' in reply) return { name, address, kind: 'report', report: reply.answer };
     const { error } = reply;
-    if (isUnsupported(error)) return { name, address, kind: 'unsupported' };
+    if (isGoPeer(error)) return { name, address, kind: 'unsupported' };
     if (isClientError(error, 'UNTRUSTED')) return { name, address, kind: 'untrusted' };
     return isClientError(error, 'REPLIED') && error.status === 403
       ? { name, address, kind: 'distrusts' }
@@ -94,11 +95,6 @@ export async function hostNameObjection(
       ? reject(error.message)
       : wait(error.message);
   }
-}
-
-/** Whether the member lacks the endpoint. */
-export function isUnsupported(error: unknown): boolean {
-  return isClientError(error, 'REPLIED') && [404, 501].includes(error.status);
 }
 
 /**

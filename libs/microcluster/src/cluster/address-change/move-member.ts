@@ -3,6 +3,7 @@ import type { NodeInfo } from '@microcluster/dqlite';
 import { generateNodeId, setDamagedFilesAside } from '@microcluster/dqlite/internal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { StoppedNode } from '../../database/engine/stopped-node.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -29,12 +30,7 @@ import type { MemberRuntime } from '../member/member-runtime.js';
 import type { Peers } from '../peers/peers.js';
 import { decideAttempt, leaderIn } from './decide-attempt.js';
 import { currentAddress, followsIp, type Delay, type FollowDeps } from './follow-ip.js';
-import {
-  collectFindings,
-  hostNameObjection,
-  isRunningElsewhere,
-  isUnsupported,
-} from './move-checks.js';
+import { collectFindings, hostNameObjection, isRunningElsewhere } from './move-checks.js';
 import { moveJournal, type AcceptedMove } from './move-journal.js';
 import { NOTICES } from './notices.js';
 import { isCopy, lacksSupport, wait, type Objection } from './objections.js';
@@ -248,7 +244,7 @@ export class MemberMove {
       return parseValue(moveReplySchema, reply, 'reply');
     } catch (error) {
       const name = trust.byAddress(leader)?.name ?? leader;
-      return isUnsupported(error)
+      return isGoPeer(error)
         ? lacksSupport({ name }, 'cannot move a member as the leader')
         : wait(`the request to the leader "${name}" failed: ${errorMessage(error)}`);
     }
@@ -257,7 +253,7 @@ export class MemberMove {
   /** Idempotent. */
   private async switchFiles({
     method,
-    kind,
+    kind = 'damaged',
     damage = '',
     address,
     node,

@@ -12,7 +12,7 @@ export interface Objection {
 /** How one member responded to a check. */
 export type Finding = { readonly name: string; readonly address: string } & (
   | { readonly kind: 'report'; readonly report: MoveReport }
-  /** A Go member, or a member of a release without moves. */
+  /** A Go member. */
   | { readonly kind: 'unsupported' }
   /** It does not trust the caller. */
   | { readonly kind: 'distrusts' }
@@ -44,7 +44,7 @@ export function isTaken(owner: string): Objection {
 }
 
 export function lacksSupport({ name }: Pick<Finding, 'name'>, consequence: string): Objection {
-  const reason = `"${name}" is a Go member or runs an earlier release, and ${consequence}. Upgrade it, or keep the old address`;
+  const reason = `"${name}" is a Go member, and ${consequence}. Upgrade it, or keep the old address`;
   return { ...reject(reason), needsUpgrade: true };
 }
 

@@ -1,10 +1,10 @@
 /** Completes this member's move once its database is open. */
 import { sleep } from '@microcluster/dqlite/internal/timers';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { memberExists } from '../../database/sql/database-errors.js';
 import { MOVE_ANNOUNCEMENT_PATH } from '../../protocol/member-move.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import type { CoreTables } from '../records/core-tables.js';
-import { isUnsupported } from './move-checks.js';
 import { moveJournal } from './move-journal.js';
 import type { MoveDeps } from './move-member.js';
 
@@ -68,7 +68,7 @@ async function announce(
   );
   signal.throwIfAborted();
   for (const reply of replies) {
-    if ('answer' in reply || isUnsupported(reply.error)) informed.add(reply.member.name);
+    if ('answer' in reply || isGoPeer(reply.error)) informed.add(reply.member.name);
   }
   if (rest.some(({ name }) => !informed.has(name))) return false;
   // A repair may have begun meanwhile, and needs the journal.

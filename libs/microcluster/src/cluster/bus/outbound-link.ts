@@ -11,6 +11,8 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { WebSocket } from 'ws';
 import type { ConcurrencyLimiter } from '../../async/concurrency-limiter.js';
+import { peerKindOf } from '../../client/peer-kind.js';
+import type { PeerKind } from '../../errors/client-error.js';
 import type { DropReason } from './drop-log.js';
 import { BUS_PATH, encodeFrame, MAX_SILENT_INTERVALS, PING_INTERVAL_MS } from './frames.js';
 
@@ -26,7 +28,7 @@ const CLOSE_TIMEOUT_MS = 1_000;
 const QUIET_INTERVALS = 30;
 const FIRST_RETRY_MS = 100;
 const LAST_RETRY_MS = 2_000;
-/** A Go member or an earlier release has no bus, and gets one only with an upgrade. */
+/** A Go member has no bus, and gets one only with a take-over. */
 const UNSUPPORTED_RETRY_MS = 60_000;
 
 /**
@@ -168,7 +170,7 @@ export class OutboundLink {
     const timeoutMs = scaledMs(CONNECT_TIMEOUT_MS, 400, this.members);
     const signal = anySignal(this.closing.signal, timeLimit(timeoutMs));
     let socket: WebSocket | undefined;
-    let status: number | undefined;
+    let kind: PeerKind | undefined;
     try {
       const connection = await this.deps.connect(signal);
       const options = {
@@ -180,7 +182,7 @@ export class OutboundLink {
       // Ignore errors, because each is followed by `close`.
       socket.on('error', () => undefined);
       socket.on('unexpected-response', (_request, response) => {
-        status = response.statusCode;
+        kind = peerKindOf(response.statusCode, response.headers);
         socket?.terminate();
       });
       await once(socket, 'open', { signal });
@@ -188,7 +190,7 @@ export class OutboundLink {
       return socket;
     } catch {
       socket?.terminate();
-      return status === 404 ? 'unsupported' : 'unreachable';
+      return kind === 'go' ? 'unsupported' : 'unreachable';
     }
   }
 

@@ -1,4 +1,5 @@
 /** Classifies the members' responses to a certificate announcement, and checks that a majority is ready. */
+import { isGoPeer } from '../../client/peer-kind.js';
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
@@ -9,12 +10,12 @@ export const ANNOUNCEMENT_TIMEOUT_MS = 5_000;
 
 export type Readiness = 'ready' | 'offline' | 'rejected';
 
-/** Go members have no announcement endpoint (404 or 501). They count as ready, and rotate without an announcement. */
+/** Go members have no announcement endpoint. They count as ready, and rotate without an announcement. */
 export function readinessOf(reply: PeerAnswer<unknown>): Readiness {
   if (!('error' in reply)) return 'ready';
   const { error } = reply;
   if (!isClientError(error, 'REPLIED') || error.status === 503) return 'offline';
-  return error.status === 404 || error.status === 501 ? 'ready' : 'rejected';
+  return isGoPeer(error) ? 'ready' : 'rejected';
 }
 
 /** Returns the first rejection, if any. */

@@ -1,4 +1,5 @@
 /** Rotates a certificate on all members in two phases, so that no request fails during the rotation. */
+import { isGoPeer } from '../../client/peer-kind.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -167,10 +168,9 @@ export class CertificateRotation {
     const late: Record<string, string> = {};
     for (const reply of replies) {
       if (!('error' in reply)) continue;
-      late[reply.member.name] =
-        isClientError(reply.error, 'REPLIED') && reply.error.status === 501
-          ? 'not updated yet; its release cannot reset a certificate, so upgrade it'
-          : `not updated yet; it gets the certificate when it is back online: ${errorMessage(reply.error)}`;
+      late[reply.member.name] = isGoPeer(reply.error)
+        ? 'not updated, because a Go member does not support this change'
+        : `not updated yet; it gets the certificate when it is back online: ${errorMessage(reply.error)}`;
       logger.warn({
         event: 'certificate-not-delivered',
         certificate: name,

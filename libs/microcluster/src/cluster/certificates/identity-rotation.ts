@@ -116,7 +116,7 @@ export class IdentityRotation {
     return pair;
   }
 
-  /** Go members cannot trust two certificates (404 or 501). They get the new one with the next heartbeat. */
+  /** Go members cannot trust two certificates. They get the new one with the next heartbeat. */
   private async announce(certificate: string): Promise<void> {
     const { identity, peers, args } = this.deps;
     this.trustTemporarily(identity.name, certificate);

@@ -5,7 +5,7 @@ import { TLSSocket } from 'node:tls';
 import { z } from 'zod';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
-import { isClientError } from '../../errors/client-error.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { badRequest } from '../../errors/microcluster-error.js';
 import { channelBindingOf } from '../../protocol/formation.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
@@ -73,7 +73,7 @@ export class KeyProofs {
     try {
       response = await client.request('GET', KEY_PROOF_PATH, options);
     } catch (error) {
-      if (!isClientError(error, 'REPLIED') || error.status !== 404) throw error;
+      if (!isGoPeer(error)) throw error;
       return this.verifyByCallback(name, client, options);
     }
     const proofs = keyProofsSchema.safeParse(response).data ?? [];
@@ -81,7 +81,7 @@ export class KeyProofs {
   }
 
   /**
-   * Go members and earlier releases cannot sign, but they forward a hook with their own key. Another server cannot
+   * Go members cannot sign, but they forward a hook with their own key. Another server cannot
    * relay the nonce to the real member, which forwards only the requests of members.
    */
   private async verifyByCallback(

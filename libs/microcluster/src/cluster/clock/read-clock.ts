@@ -9,7 +9,7 @@ const MAX_REPLY_BYTES = 1024 * 1024;
 const RESOLUTION_MS = 1_000;
 
 /**
- * Uses the `Date` header of a response, which Go members and earlier releases send too, whatever the status.
+ * Uses the `Date` header of a response, which Go members send too, whatever the status.
  *
  * @returns the member's clock minus the local monotonic clock, or `undefined` if the request fails
  */

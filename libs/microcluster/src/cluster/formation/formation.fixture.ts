@@ -14,6 +14,7 @@ export function machineOf(name: string, changes: Partial<Answer> = {}): Self {
     founders: 'n1,n2,n3',
     release: 'schema 6/1',
     version: '1.0.0',
+    witness: false,
     standing: { kind: 'blank' },
     ...changes,
   };

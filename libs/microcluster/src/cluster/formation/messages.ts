@@ -15,8 +15,8 @@ const profileSchema = z.object({
   release: z.string(),
   /** The application's version, for messages only. */
   version: z.string(),
-  /** A witness does not bootstrap. Earlier releases omit this field. */
-  witness: z.boolean().optional(),
+  /** A witness does not bootstrap. */
+  witness: z.boolean(),
 });
 export type Profile = z.output<typeof profileSchema>;
 

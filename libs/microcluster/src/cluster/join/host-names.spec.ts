@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
-import { TestDaemon } from '../../http/routing/daemon.fixture.js';
+import { failure, startRecordingServer } from '../../client/recording-server.fixture.js';
+import { generateKeyPair } from '../../state/certificates/generate.js';
 import {
   explainRejectedHostName,
   requireHostNameSupport,
@@ -28,10 +29,11 @@ function cluster(own: string, address: string, trusted: string): HostNameDeps {
 }
 
 it('accepts the first host name only if every member confirms that it can use it', async () => {
-  // Like a Go member, this daemon does not have the endpoint.
-  const daemon = await TestDaemon.create({});
-  const trusted = daemon.serverPair.certificate;
-  const address = `127.0.0.1:${await daemon.openTls('core')}`;
+  const keyPair = await generateKeyPair({ commonName: 'c2' });
+  const goMember = await startRecordingServer({ keyPair });
+  goMember.respond = () => ({ status: 404, text: failure(404, 'not found') });
+  const trusted = keyPair.certificate;
+  const address = `127.0.0.1:${goMember.port}`;
   const literal = cluster('10.0.0.1:8443', address, trusted);
   try {
     await expect(requireUsableAddress(literal, joiner, signal)).rejects.toMatchObject({
@@ -39,7 +41,7 @@ it('accepts the first host name only if every member confirms that it can use it
       message: expect.stringMatching(/^The member "c2" .* needs literal addresses/),
     });
   } finally {
-    await daemon.close();
+    await goMember.close();
   }
   await expect(requireUsableAddress(literal, joiner, signal)).rejects.toMatchObject({
     status: 503,

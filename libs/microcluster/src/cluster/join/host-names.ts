@@ -2,8 +2,8 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { errorMessage } from '../../errors/causes.js';
-import { isClientError } from '../../errors/client-error.js';
 import { hintFor } from '../../errors/hints.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
@@ -16,8 +16,8 @@ export const HOST_NAMES_PATH = '/core/internal/host-names';
 
 /** The timeout of a lookup, or of a request to a member. It outlasts one DNS server that does not respond. */
 const TIMEOUT_MS = 8_000;
-/** How Go members and earlier releases reject an address with a host name. */
-const HOST_NAME_REJECTED = /ParseAddr\(|the host must be a literal IP address/;
+/** How Go members reject an address with a host name. */
+const HOST_NAME_REJECTED = /ParseAddr\(/;
 
 export interface HostNameDeps {
   readonly identity: { readonly name: string };
@@ -46,9 +46,7 @@ export async function requireUsableAddress(
     try {
       await peers.with(address, (client) => client.request('GET', HOST_NAMES_PATH, call));
     } catch (cause) {
-      if (isClientError(cause, 'REPLIED') && [404, 501].includes(cause.status)) {
-        throw literalAddressRequired(`The member "${name}"`, cause);
-      }
+      if (isGoPeer(cause)) throw literalAddressRequired(`The member "${name}"`, cause);
       const message = `Cannot check whether "${name}" can use host names: ${errorMessage(cause)}`;
       throw specificError('MEMBERS_UNREACHABLE', message, { cause, verbatim: true });
     }
@@ -102,6 +100,6 @@ export function explainRejectedHostName(
 }
 
 function literalAddressRequired(subject: string, cause?: unknown): MicroclusterError {
-  const message = `${subject} runs Go Microcluster or an earlier release, and cannot use host names`;
+  const message = `${subject} runs Go Microcluster, and cannot use host names`;
   return specificError('LITERAL_ADDRESS_REQUIRED', message, { cause });
 }

@@ -8,7 +8,9 @@ const status = (holds: boolean, is_busy = false) => ({
   answer: { holds_virtual_address: holds, is_busy },
 });
 const offline = { error: MicroclusterClientError.local('UNREACHABLE', 'no route') };
-const old = { error: MicroclusterClientError.replied(404, 'not found') };
+const go = {
+  error: MicroclusterClientError.replied(404, 'not found', null, undefined, undefined, 'go'),
+};
 
 it.each([
   [undefined, successor, status(true)],
@@ -18,7 +20,7 @@ it.each([
   ['c2 no longer holds the virtual address', successor, offline],
   ['c3 also holds the virtual address', other, status(true)],
   ['A long query or transaction is running on c3', other, status(false, true)],
-  ['c3 runs an earlier release or Go, and cannot pause its reads', other, old],
+  ['c3 is a Go member, and cannot pause its reads', other, go],
 ])('finds the objection %j (%#)', (objection, member, response) => {
   expect(objectionOf({ member, ...response }, successor.address)).toBe(objection);
 });

@@ -2,7 +2,7 @@
 import type { NodeInfo } from '@microcluster/dqlite';
 import type { LeaderPreference } from '@microcluster/dqlite/internal';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
-import { isUnknownPath } from '../../client/moved-paths.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { sameAddress } from '../../protocol/address.js';
 import {
   LEADERSHIP_PATH,
@@ -69,8 +69,8 @@ export class HolderPreference implements LeaderPreference {
 /** Why this member's response postpones the transfer, if it does. */
 export function objectionOf(response: Answer, successor: string): string | undefined {
   const { name, address } = response.member;
-  if ('error' in response && isUnknownPath(response.error)) {
-    return `${name} runs an earlier release or Go, and cannot pause its reads`;
+  if ('error' in response && isGoPeer(response.error)) {
+    return `${name} is a Go member, and cannot pause its reads`;
   }
   const status = 'answer' in response ? response.answer : undefined;
   const isHolder = status?.holds_virtual_address === true;

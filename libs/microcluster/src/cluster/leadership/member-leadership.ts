@@ -1,7 +1,7 @@
 /** Gives the daemon's facts to the loop that chooses the leader (libs/dqlite/src/app/leadership/DESIGN.md). */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
-import { isUnknownPath } from '../../client/moved-paths.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import type { LeadershipAction, LeadershipStatus } from '../../protocol/leadership.js';
 import { ownIps } from '../../protocol/member-address.js';
@@ -73,8 +73,8 @@ export class MemberLeadership {
     try {
       await send().catch(send);
     } catch (error) {
-      // An earlier release has no preference.
-      if (!isUnknownPath(error)) args.logger.warn({ event: 'leader-not-pinned', address, error });
+      // A Go member has no preference.
+      if (!isGoPeer(error)) args.logger.warn({ event: 'leader-not-pinned', address, error });
     }
   }
 

@@ -30,7 +30,7 @@ export function chooseLeader(
       : unsupported.some(({ address }) => sameAddress(address, leader));
   if (isUnsupported) {
     return wait(
-      'a Go member or one of version 0.1 cannot replace its database node. Transfer leadership to another member, ' +
+      'a Go member cannot replace its database node. Transfer leadership to another member, ' +
         'or remove this member and join it again',
     );
   }

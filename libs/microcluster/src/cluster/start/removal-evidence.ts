@@ -11,7 +11,7 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { bindingOf, keyProofsSchema, provesMember } from '../certificates/key-proofs.js';
 
-/** Go members and earlier releases respond with 404. */
+/** Go members respond with 404. */
 export const REMOVAL_EVIDENCE_PATH = '/core/internal/removal-evidence';
 
 export const removalEvidenceSchema = z.object({

@@ -65,6 +65,6 @@ export class ServerEndpoints {
     doc: { summary: 'Respond with 200 to show that this member can use host names as addresses' },
   })
   hostNames(): void {
-    // Go members and earlier releases respond with 404.
+    // Go members respond with 404.
   }
 }

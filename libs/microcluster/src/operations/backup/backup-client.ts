@@ -34,8 +34,8 @@ export interface RestoredBackup {
 
 /** What a restore is about to do. */
 export interface RestorePreview {
-  /** The tables that it drops, and that the backup lacks. `undefined` if the daemon's release cannot list them. */
-  readonly droppedTables: readonly string[] | undefined;
+  /** The tables that it drops, and that the backup lacks. */
+  readonly droppedTables: readonly string[];
   /** Describes the rows that it deletes or updates because their member is absent. Omitted if there are none. */
   readonly orphanedRows?: readonly string[];
 }
@@ -142,12 +142,9 @@ async function requestPreview(
   const body = createReadStream(file, { highWaterMark: CHUNK_BYTES });
   try {
     const response = await client.request('POST', RESTORE_PREVIEW_PATH, { ...options, body });
-    const { dropped_tables: droppedTables, orphaned_rows: orphanedRows = [] } =
+    const { dropped_tables: droppedTables, orphaned_rows: orphanedRows } =
       restorePreviewSchema.parse(response);
     return { droppedTables, ...(orphanedRows.length > 0 && { orphanedRows }) };
-  } catch (error) {
-    if (isClientError(error) && error.status === 404) return { droppedTables: undefined };
-    throw error;
   } finally {
     body.destroy();
   }
@@ -169,7 +166,7 @@ async function sendBackup(
       body: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
     }),
   );
-  const { tables, rows, orphaned_rows: orphanedRows = [], ...header } = outcome;
+  const { tables, rows, orphaned_rows: orphanedRows, ...header } = outcome;
   return { header, tables, rows, ...(orphanedRows.length > 0 && { orphanedRows }) };
 }
 
@@ -198,7 +195,7 @@ async function errorFromResponse({ status, statusText, body }: RawReply): Promis
   for await (const chunk of body) chunks.push(Buffer.from(chunk));
   try {
     const text = Buffer.concat(chunks).toString('utf8');
-    await readEnvelope({ status, statusText, text, retryAfter: undefined }, PATH);
+    await readEnvelope({ status, statusText, text }, PATH);
   } catch (error) {
     return error;
   }

@@ -22,7 +22,7 @@ const withSecond = (role: CompactionMember['role'], storage: CompactionMember['s
 
 describe('requireCompactable', () => {
   it.each([
-    ['voter', 'unsupported', 'c2 runs an earlier release or Go Microcluster; upgrade it first'],
+    ['voter', 'unsupported', 'c2 runs Go Microcluster; upgrade it first'],
     ['voter', 'unknown', 'c2 does not report its engine'],
     [
       'spare',

@@ -43,7 +43,7 @@ function requireEngine({ name, storage }: CompactionMember): void {
     throw cannotCompact(`${name} does not report its engine; try again, or run "microctl doctor"`);
   }
   if (storage === 'unsupported') {
-    throw cannotCompact(`${name} runs an earlier release or Go Microcluster; upgrade it first`);
+    throw cannotCompact(`${name} runs Go Microcluster; upgrade it first`);
   }
   if (storage.can_compact) return;
   throw cannotCompact(

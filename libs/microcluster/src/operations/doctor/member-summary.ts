@@ -4,14 +4,14 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { z } from 'zod';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
-import { isClientError } from '../../errors/client-error.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import { laggingNodeSchema, type LaggingNode } from '../../protocol/lagging-node.js';
 
-/** Go members and earlier releases respond with 404. */
+/** Go members respond with 404. */
 export const SUMMARY_PATH = '/core/internal/presence';
 
 export const memberSummarySchema = z.object({
@@ -93,7 +93,7 @@ export async function fetchLagging(
   return (await peers.with(leader, (client) => fetchSummary(client, { signal }))).lagging ?? [];
 }
 
-/** Requests a member's summary. For a member without that endpoint, it is derived from `GET /core/1.0`. */
+/** Requests a member's summary. For a Go member, it is derived from `GET /core/1.0`. */
 export async function fetchSummary(
   client: MicroclusterClient,
   options: RequestOptions,
@@ -102,7 +102,7 @@ export async function fetchSummary(
     const body = await client.request('GET', SUMMARY_PATH, options);
     return parseValue(memberSummarySchema, body, 'MemberSummary');
   } catch (error) {
-    if (!isClientError(error, 'REPLIED') || error.status !== 404) throw error;
+    if (!isGoPeer(error)) throw error;
   }
   const { version, ready } = await client.serverInfo(options);
   return {

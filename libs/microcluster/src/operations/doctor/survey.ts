@@ -5,7 +5,7 @@ import { clusterMemberSchema } from '../../protocol/schemas.js';
 import { memberSummarySchema } from './member-summary.js';
 import { memberReportSchema } from './report.js';
 
-/** Go members and earlier releases respond with 404. */
+/** Go members respond with 404. */
 export const SURVEY_PATH = '/core/control/survey';
 /** The default timeout of each request in a diagnosis that an operator has asked for. */
 export const REQUEST_TIMEOUT_MS = 5_000;

@@ -5,6 +5,7 @@ import { performance } from '@microcluster/dqlite/internal/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { RunningHooks } from '../../cluster/hooks/running-hooks.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
@@ -294,9 +295,8 @@ export function tableOf(
 }
 
 function withoutReport({ summary }: CalledMember, error: unknown): MemberResponse {
-  const status = isClientError(error, 'REPLIED') ? error.status : undefined;
   const version = summary?.version ?? '';
-  if (status === 404) return { kind: 'no-report', version };
+  if (isGoPeer(error)) return { kind: 'no-report', version };
   if (isClientError(error, 'TIMEOUT')) {
     return summary === undefined
       ? { kind: 'unreachable', reason: 'The request timed out', isTimeout: true }

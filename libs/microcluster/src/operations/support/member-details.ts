@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { processMemory } from '../../database/engine/process-memory.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 
-/** The endpoint. Go members and earlier releases respond with 404. */
+/** The endpoint. Go members respond with 404. */
 export const SUPPORT_PATH = '/core/internal/support';
 
 const plainValues = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()]));

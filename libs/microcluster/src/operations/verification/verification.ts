@@ -4,7 +4,7 @@ import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import { SerialQueue } from '../../async/serial-queue.js';
-import { isUnsupported } from '../../cluster/address-change/move-checks.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
@@ -128,8 +128,6 @@ export class Verification {
 function withFailure(member: Member): (error: unknown) => Member {
   return (error) => ({
     ...member,
-    failure: isUnsupported(error)
-      ? 'it is a Go member, or runs an earlier release'
-      : errorMessage(error),
+    failure: isGoPeer(error) ? 'it is a Go member' : errorMessage(error),
   });
 }

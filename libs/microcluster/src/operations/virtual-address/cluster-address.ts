@@ -1,6 +1,6 @@
 /** Sets and clears the cluster's virtual address in the database, and keeps this member's copy current. */
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
-import { isUnknownPath } from '../../client/moved-paths.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
@@ -99,10 +99,9 @@ export class ClusterAddress {
         );
         if (objection !== null) throw reject(member.name, objection);
         // A member may hold the address, or have just released it.
-        isForeign &&= macs?.every((mac) => mac !== neighbor) === true;
-      } else if (isUnknownPath(reply.error)) {
-        // That member would also copy the table into its backups.
-        const reason = `${member.name} runs a release without a virtual address for the whole cluster; upgrade it first, or set MICROCLUSTER_VIRTUAL_ADDRESS on each machine`;
+        isForeign &&= macs.every((mac) => mac !== neighbor);
+      } else if (isGoPeer(reply.error)) {
+        const reason = `${member.name} is a Go member, which has no virtual address; upgrade it first, or set MICROCLUSTER_VIRTUAL_ADDRESS on each machine`;
         throw new MicroclusterError('CONFLICT', { reason });
       }
     }

@@ -1,5 +1,6 @@
 /** Says why a transfer failed, and whether it has changed anything. */
 import { QueryFailedError, QueryRunnerAlreadyReleasedError } from 'typeorm';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 
@@ -27,7 +28,7 @@ function reasonOf(error: unknown, server: string): string {
     return `A statement failed in the ${server}: ${message}${detail}`;
   }
   if (!isClientError(error)) return message;
-  if (error.status === 404) return 'This member does not support the command. Upgrade it first';
+  if (isGoPeer(error)) return 'This member does not support the command. Upgrade it first';
   // Remove the advice about the imported file, which the user has never seen.
   return message.replace(' "PRAGMA foreign_key_check" lists those in the file.', '');
 }
