@@ -8,7 +8,6 @@ export interface RepairCause {
   readonly damage: string;
 }
 
-/** Version 0.4 stores no `kind`, and recognizes this cause by its description, which therefore must not change. */
 export const OUTDATED_FILES: RepairCause = {
   kind: 'outdated',
   damage: 'its outdated files have filled the disk',
@@ -17,10 +16,9 @@ export const OUTDATED_FILES: RepairCause = {
 export const damaged = (damage: string): RepairCause => ({ kind: 'damaged', damage });
 
 /** Read the result with {@link causeOf}. */
-export const storedCauseSchema = z.object({ kind: z.string().optional(), damage: z.string() });
+export const storedCauseSchema = z.object({ kind: z.string(), damage: z.string() });
 
 /** An unknown kind counts as damage, for which the member keeps the old files. */
 export function causeOf({ kind, damage }: z.output<typeof storedCauseSchema>): RepairCause {
-  const isOutdated = kind === undefined ? damage === OUTDATED_FILES.damage : kind === 'outdated';
-  return { kind: isOutdated ? 'outdated' : 'damaged', damage };
+  return { kind: kind === 'outdated' ? kind : 'damaged', damage };
 }

@@ -12,6 +12,7 @@ import { STATE_DIRECTORY_MODE, STATE_LAYOUT } from './layout.js';
 import { rejectMisnamedFiles } from './misnamed-files.js';
 import { chmodCommand, findInsecurePaths } from './insecure-paths.js';
 import { acquireStateLock, type StateLock } from './state-lock.js';
+import { upgradeFiles } from './upgrades/upgrade-files.js';
 import { finishWipe, wipeState } from './wipe.js';
 
 /** The kernel's limit on the length of a Unix socket path, excluding the terminating zero byte. */
@@ -35,7 +36,8 @@ export class StateDirectory {
   }
 
   /**
-   * Creates the directory and its subdirectories if needed, locks it, and completes an interrupted wipe.
+   * Creates the directory and its subdirectories if needed, locks it, completes an interrupted wipe, and upgrades
+   * the files of earlier releases.
    *
    * @param controlGroup the ID of the group that may use the control socket, if one is configured
    * @throws MicroclusterError if another daemon has it open, the path is too long for the control socket, other users
@@ -62,6 +64,7 @@ export class StateDirectory {
       await state.createSubdirectories();
       for (const subdirectory of [root, ...state.subdirectories])
         await removeTemporaryFiles(subdirectory);
+      await upgradeFiles(root);
     } catch (error) {
       lock.release();
       throw error;

@@ -4,6 +4,7 @@ import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/interna
 import type { z } from 'zod';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { readIfPresent } from './file-presence.js';
+import { upgradedText } from './upgrades/upgrade-files.js';
 
 /** Converts between a value and the text of its file. */
 export interface FileFormat<T> {
@@ -44,7 +45,7 @@ export class StateFile<T> {
    * @throws MicroclusterError `STATE_FILE_UNREADABLE` under the `fail` policy; a system error if reading fails
    */
   async read(directory: string, onDeleted?: (error: unknown) => void): Promise<T | undefined> {
-    const { format, onCorrupt: policy } = this.options;
+    const { entry, format, onCorrupt: policy } = this.options;
     const file = this.pathIn(directory);
     const text = await readIfPresent(file).catch((error: unknown) => {
       if (policy.action === 'ignore' && policy.includeReadErrors === true) return undefined;
@@ -52,7 +53,7 @@ export class StateFile<T> {
     });
     if (text === undefined) return undefined;
     try {
-      return format.parse(text);
+      return format.parse(upgradedText(entry.name, text));
     } catch (cause) {
       switch (policy.action) {
         case 'ignore':

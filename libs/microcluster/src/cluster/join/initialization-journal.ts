@@ -10,13 +10,12 @@ export const CLEANUP_ATTEMPTS = 3;
 const recordSchema = z.object({
   operation: z.enum(['bootstrap', 'join']),
   name: z.string(),
-  /** Version 0.4 omits this field and the next two. */
   address: z.string().optional(),
   /** The remaining attempts of `preRemove`. It is 0 while the application has nothing to undo. */
-  cleanupAttempts: z.int().default(CLEANUP_ATTEMPTS),
+  cleanupAttempts: z.int(),
   /** Whether the hooks may have used the database. */
   hasDatabase: z.boolean().optional(),
-  /** Whether every `preInit` hook has accepted the machine. Versions 0.4 and 0.5 omit it. */
+  /** Whether every `preInit` hook has accepted the machine. Absent if that is unknown, as in an unreadable journal. */
   isAccepted: z.boolean().optional(),
   /** The members that the joiner contacted: their `ip:port` addresses, and the PEM certificate that they present. */
   asked: z.object({ addresses: z.array(z.string()), certificate: z.string() }).optional(),

@@ -37,8 +37,8 @@ export async function findInterrupted(deps: UndoDeps): Promise<Rollback | undefi
   }
   const { operation, name, address = '', hasDatabase, cleanupAttempts } = record;
   logger.warn({ event: 'interrupted-initialisation-undone', operation, name });
-  // An older or unreadable journal does not say, so look for the results of the steps that follow `preInit`.
-  const isAccepted = record.isAccepted ?? (record.asked !== undefined || trust.list().length > 0);
+  // If the journal does not say, look for the result of the step that follows `preInit`.
+  const isAccepted = record.isAccepted ?? trust.list().length > 0;
   return {
     async cleanUp(signal) {
       if (!isAccepted) return;
