@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bucketUrl } from './s3-client.js';
+import { bucketUrl, parseXml } from './s3-client.js';
 
 it.each([
   ['notes', 'http://127.0.0.1:8333', 'eu-west-1', 'http://127.0.0.1:8333/notes'],
@@ -16,3 +16,25 @@ it.each([
 ] as const)('uses the %s addressing style at %s', (addressingStyle, endpoint, url) => {
   expect(bucketUrl({ bucket: 'notes', endpoint, region: 'eu-west-1', addressingStyle })).toBe(url);
 });
+
+it.each([
+  ['007', '007'],
+  ['1e3', '1e3'],
+  ['true', 'true'],
+  [' a  b ', ' a  b '],
+  ['&amp;lt;&lt;&gt;&quot;&apos;', `&lt;<>"'`],
+  ['&#34;&#x1F600;&#13;&amp;#34;', '"😀\r&#34;'],
+])('reads the key %j exactly', (xml, key) => {
+  const body = `<?xml version="1.0"?>\n<R xmlns="s3">\n<Contents><Key>${xml}</Key></Contents></R>`;
+  expect(parseXml(Buffer.from(body))).toMatchObject({ root: 'R', Contents: [{ Key: key }] });
+});
+
+it('reads an error that follows the white space with which a server keeps a request alive', () => {
+  const body = ' \n<?xml version="1.0"?>\n \n<Error><Code>InternalError</Code></Error>';
+  expect(parseXml(Buffer.from(body))).toMatchObject({ root: 'Error', Code: 'InternalError' });
+});
+
+it.each(['', 'Bad Gateway', '<ListBucketResult><Contents><Key>a</Key></Contents>'])(
+  'rejects %j, which is not a complete document',
+  (body) => expect(parseXml(Buffer.from(body))).toBeUndefined(),
+);

@@ -3,11 +3,12 @@ import { createHash } from 'node:crypto';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { clearTimeout, currentDate, setTimeout, sleep } from '@microcluster/dqlite/internal/timers';
 import { AwsV4Signer } from 'aws4fetch';
+import { XMLParser } from 'fast-xml-parser';
+import { z } from 'zod';
 import { causesOf, errorMessage } from '../../../errors/causes.js';
 import { quoted } from '../../../protocol/operator-input/typed-word.js';
 import type { S3Credentials } from '../../../settings/s3-options.js';
 import { s3UrlOf, type S3Location } from '../../../settings/s3-settings.js';
-import { elementsOf, textOf } from './s3-xml.js';
 
 /** The size of an uploaded part and of a downloaded range. S3 allows 10,000 parts, which makes 78 GiB. */
 export const PART_BYTES = 8 * 1024 * 1024;
@@ -35,6 +36,27 @@ const HINTS = new Map([
   ['AuthorizationHeaderMalformed', WRONG_REGION],
   ['RequestTimeTooSkewed', "correct this machine's clock"],
 ]);
+
+/** Keeps keys and tokens exact. Despite its name, `htmlEntities` is needed for numeric references such as `&#34;`. */
+const parser = new XMLParser({
+  parseTagValue: false,
+  trimValues: false,
+  htmlEntities: true,
+  ignorePiTags: true,
+  isArray: (name) => name === 'Contents' || name === 'Upload',
+});
+const element = z.string().default('');
+/** The name of a response's root element, and the children that we read. */
+const documentSchema = z.object({
+  root: z.string(),
+  Code: element,
+  UploadId: element,
+  IsTruncated: element,
+  NextContinuationToken: element,
+  Contents: z.array(z.object({ Key: element, Size: element })).default([]),
+  Upload: z.array(z.object({ Key: element, UploadId: element })).default([]),
+});
+type S3Document = z.infer<typeof documentSchema>;
 
 export interface S3Request {
   /** What the request does, such as `upload`, for error messages. */
@@ -106,9 +128,9 @@ export class S3Client {
     const isSuccess = status >= 200 && status < 300;
     // Inspect the body of a POST, because completing an upload can fail after the server has sent the status 200.
     if (isSuccess && request.method !== 'POST') return response;
-    const [error] = elementsOf(body.toString(), 'Error');
-    if (isSuccess && error === undefined) return response;
-    const code = /^[A-Za-z][A-Za-z0-9.]{0,63}$/.exec(textOf(error ?? '', 'Code') ?? '')?.[0] ?? '';
+    const xml = parseXml(body);
+    if (isSuccess && xml?.root !== 'Error') return response;
+    const code = /^[A-Za-z][A-Za-z0-9.]{0,63}$/.exec(xml?.Code ?? '')?.[0] ?? '';
     const hint =
       HINTS.get(code) ?? (code === '' && status < 500 ? 'check the endpoint' : undefined);
     const problem = `the server responded with ${`${status} ${code}`.trim()}`;
@@ -155,6 +177,18 @@ export class S3Client {
     } finally {
       clearTimeout(timer);
     }
+  }
+}
+
+/** @returns `undefined` unless the body is a complete XML document */
+export function parseXml(body: Buffer): S3Document | undefined {
+  try {
+    // Validate, because the parser alone accepts a truncated list.
+    const parsed: Record<string, object> = parser.parse(body.toString().trim(), true);
+    const [root, children] = Object.entries(parsed)[0] ?? [];
+    return documentSchema.parse({ ...children, root });
+  } catch {
+    return undefined;
   }
 }
 

@@ -1,6 +1,7 @@
 /** Stores backups under a prefix in an S3 bucket. It holds one part in memory, whatever the size of the backup. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { XMLBuilder } from 'fast-xml-parser';
 import { s3UrlOf, type S3Location } from '../../../settings/s3-settings.js';
 import { parseScheduledName } from '../decide-schedule.js';
 import {
@@ -10,13 +11,13 @@ import {
   type Bytes,
   type StoredFile,
 } from './backup-storage.js';
-import { PART_BYTES, S3Client, S3Error, type S3Request } from './s3-client.js';
-import { element, elementsOf, textOf } from './s3-xml.js';
+import { parseXml, PART_BYTES, S3Client, S3Error, type S3Request } from './s3-client.js';
 
 /** The timeout for cleaning up after a failed write. It also delays a shutdown. */
 const CLEANUP_TIMEOUT_MS = 5_000;
 /** Bounds the memory and time of a listing. A page has up to 1,000 objects. */
 const MAX_PAGES = 1_000;
+const NOT_S3 = 'the response is not from an S3 server; check the endpoint';
 
 export class S3Storage implements BackupStorage {
   readonly location: string;
@@ -37,13 +38,14 @@ export class S3Storage implements BackupStorage {
     for (;;) {
       const query = { 'list-type': '2', prefix: this.prefix, ...page };
       const request: S3Request = { action: 'list', method: 'GET', query };
-      const xml = await this.document(request, 'ListBucketResult', signal);
-      for (const entry of elementsOf(xml, 'Contents')) {
-        const name = this.nameIn(entry);
-        if (name !== undefined) files.push({ name, size: Number(textOf(entry, 'Size')) });
+      const xml = parseXml((await this.client.send(request, signal)).body);
+      if (xml?.root !== 'ListBucketResult') throw this.client.failure(request, NOT_S3);
+      for (const { Key, Size } of xml.Contents) {
+        const name = this.nameOf(Key);
+        if (name !== undefined) files.push({ name, size: Number(Size) });
       }
-      if (textOf(xml, 'IsTruncated') !== 'true') return files;
-      const token = textOf(xml, 'NextContinuationToken');
+      if (xml.IsTruncated !== 'true') return files;
+      const token = xml.NextContinuationToken;
       // Fail instead of returning a partial list, which lacks the newest backups because the names sort by time.
       if (!token || tokens.has(token)) {
         throw this.client.failure(
@@ -114,11 +116,11 @@ export class S3Storage implements BackupStorage {
     const response = await this.client
       .send({ action: 'list the uploads in', method: 'GET', query }, signal)
       .catch(ignore('AccessDenied', 'NotImplemented'));
-    for (const upload of elementsOf(response?.body.toString() ?? '', 'Upload')) {
-      const name = this.nameIn(upload) ?? '';
+    for (const { Key, UploadId } of (response && parseXml(response.body)?.Upload) ?? []) {
+      const name = this.nameOf(Key) ?? '';
       const began = parseScheduledName(name)?.time ?? Infinity;
       if (currentDate().getTime() - began < ABANDONED_AFTER_MS) continue;
-      await this.abortUpload(this.prefix + name, textOf(upload, 'UploadId') ?? '', signal);
+      await this.abortUpload(Key, UploadId, signal);
     }
   }
 
@@ -131,7 +133,9 @@ export class S3Storage implements BackupStorage {
       query: { uploads: '' },
       headers,
     } as const;
-    return textOf(await this.document(request, 'UploadId', signal), 'UploadId') ?? '';
+    const uploadId = parseXml((await this.client.send(request, signal)).body)?.UploadId;
+    if (uploadId) return uploadId;
+    throw this.client.failure(request, NOT_S3);
   }
 
   private async uploadParts(
@@ -140,19 +144,16 @@ export class S3Storage implements BackupStorage {
     bytes: Bytes,
     signal: AbortSignal,
   ): Promise<void> {
-    const parts: string[] = [];
+    const parts: { PartNumber: string; ETag: string }[] = [];
     for await (const body of inParts(bytes)) {
       const partNumber = String(parts.length + 1);
       const { headers } = await this.client.send(
         { action: 'upload', method: 'PUT', key, query: { partNumber, uploadId }, body },
         signal,
       );
-      const etag = element('ETag', headers.get('etag') ?? '');
-      parts.push(`<Part>${element('PartNumber', partNumber)}${etag}</Part>`);
+      parts.push({ PartNumber: partNumber, ETag: headers.get('etag') ?? '' });
     }
-    const body = Buffer.from(
-      `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
-    );
+    const body = Buffer.from(new XMLBuilder().build({ CompleteMultipartUpload: { Part: parts } }));
     const headers = { 'content-type': 'application/xml' };
     // If the response to an earlier attempt was lost, the upload is already complete. The verification decides.
     await this.client
@@ -166,20 +167,8 @@ export class S3Storage implements BackupStorage {
       .catch(ignore('NoSuchUpload'));
   }
 
-  /** Returns the response's XML, which must contain the element `required`. */
-  private async document(
-    request: S3Request,
-    required: string,
-    signal: AbortSignal,
-  ): Promise<string> {
-    const xml = (await this.client.send(request, signal)).body.toString();
-    if (elementsOf(xml, required).length > 0) return xml;
-    throw this.client.failure(request, 'the response is not from an S3 server; check the endpoint');
-  }
-
-  private nameIn(entry: string): string | undefined {
-    const key = textOf(entry, 'Key');
-    return key?.startsWith(this.prefix) === true ? key.slice(this.prefix.length) : undefined;
+  private nameOf(key: string): string | undefined {
+    return key.startsWith(this.prefix) ? key.slice(this.prefix.length) : undefined;
   }
 }
 
