@@ -8,7 +8,7 @@ import { flatten, is, itemsOf, keyword, type Nodes, split } from '../../client/s
 import { findPlaceholders } from '../../engine/rewrites/placeholders.js';
 import type { PortedFrom } from './ported-from.js';
 import { selectedItems } from './select-list.js';
-import { SqlCache } from './sql-cache.js';
+import { sqlCache } from './sql-cache.js';
 import { StatementEditor } from './statement-editor.js';
 import { clausesOf, parseNodes } from './syntax.js';
 import { untranslated } from './untranslated.js';
@@ -25,9 +25,9 @@ export type StoredCalls = ReadonlyMap<number, 'written' | 'corrected'>;
 /** Most statements have none of these names, and need no parsing. */
 const NAMES = /\b(?:round|concat|timediff|json_array_insert)\b/i;
 
-const corrected: Readonly<Record<PortedFrom, SqlCache<{ sql: string }>>> = {
-  postgres: new SqlCache((sql) => ({ sql: new CallCorrector(sql, 'postgres').correct() })),
-  mysql: new SqlCache((sql) => ({ sql: new CallCorrector(sql, 'mysql').correct() })),
+const corrected = {
+  postgres: sqlCache((sql) => ({ sql: new CallCorrector(sql, 'postgres').correct() })),
+  mysql: sqlCache((sql) => ({ sql: new CallCorrector(sql, 'mysql').correct() })),
 };
 
 /**
@@ -37,7 +37,7 @@ const corrected: Readonly<Record<PortedFrom, SqlCache<{ sql: string }>>> = {
  */
 export function correctFunctions(sql: string, database: PortedFrom, stored?: StoredCalls): string {
   if (stored?.size) return new CallCorrector(sql, database, stored).correct();
-  return NAMES.test(sql) ? corrected[database].get(sql).sql : sql;
+  return NAMES.test(sql) ? corrected[database].memo(sql).sql : sql;
 }
 
 /** Corrects the SQL that an entity adds to the schema, so that the next generated migration stores the corrected form. */

@@ -8,7 +8,7 @@ import { entityScope } from './entity-scope.js';
 import type { StoredCalls } from './functions.js';
 import { portedFrom } from './ported-from.js';
 import type { Columns, Scope } from './scope.js';
-import { SqlCache } from './sql-cache.js';
+import { sqlCache } from './sql-cache.js';
 import { type Derivation, StatementEditor } from './statement-editor.js';
 import { StatementWalker } from './statement-walker.js';
 import { callsIn } from './stored-calls.js';
@@ -67,8 +67,8 @@ function plannerOf(dataSource: DataSource): Planner | undefined {
   let planner = planners.get(dataSource.entityMetadatas);
   if (planner === undefined) {
     const schema = entityScope(dataSource, database);
-    const plans = new SqlCache((sql) => planOf(sql, schema));
-    planner = (sql, stored) => (stored ? planOf(sql, schema, stored) : plans.get(sql));
+    const plans = sqlCache((sql) => planOf(sql, schema));
+    planner = (sql, stored) => (stored ? planOf(sql, schema, stored) : plans.memo(sql));
     planners.set(dataSource.entityMetadatas, planner);
   }
   return planner;

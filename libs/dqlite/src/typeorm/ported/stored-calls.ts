@@ -17,7 +17,7 @@ import {
 import { correctFunctions, type StoredCalls } from './functions.js';
 import type { PortedFrom } from './ported-from.js';
 import { selectedItems } from './select-list.js';
-import { SqlCache } from './sql-cache.js';
+import { sqlCache } from './sql-cache.js';
 import { StatementEditor } from './statement-editor.js';
 import { clausesOf, identifier, parseNodes } from './syntax.js';
 
@@ -38,7 +38,7 @@ export type Definitions = readonly (readonly unknown[])[];
 /** The tokens of an expression, without quotes, qualifiers and parentheses. */
 type Terms = readonly string[];
 
-const parsed = new SqlCache((sql) => {
+const parsed = sqlCache((sql) => {
   const nodes = flatten(parseNodes(sql));
   return {
     sql,
@@ -64,7 +64,7 @@ export function findStoredCalls(
   const all = flatten(nodes);
   const names = new Set(all.map(identifier));
   const related = definitions.flatMap(([text, json]) => {
-    const definition = parsed.get(String(text));
+    const definition = parsed.memo(String(text));
     const tables: string[] = JSON.parse(String(json).toLowerCase());
     return tables.some((it) => names.has(it) && definition.names.has(it)) ? [definition] : [];
   });
