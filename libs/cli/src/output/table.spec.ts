@@ -68,6 +68,15 @@ describe('sqlTable', () => {
       .split('\n');
     expect(lines.slice(3, 6)).toEqual(['| 日本 |', '| e\u0301    |', '| abcd |']);
   });
+
+  it.each(['✅', '👩‍💻', '👍🏽'])('gives the emoji %s two columns', (emoji) => {
+    expect(sqlTable(['abc'], [[emoji]])).toContain(`| ${emoji}  |`);
+  });
+
+  it('measures a long value that is not ASCII in linear time', () => {
+    const [rule] = sqlTable(['a'], [[`日${'x'.repeat(300_000)}`]]).split('\n');
+    expect(rule).toHaveLength(300_006);
+  });
 });
 
 describe('compactTable', () => {

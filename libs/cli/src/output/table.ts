@@ -1,4 +1,5 @@
 /** Renders rows as a grid, as columns without borders, or as CSV. */
+import stringWidth from 'string-width';
 import { escapeLines } from './escaping-terminal.js';
 
 type Row = readonly string[];
@@ -76,18 +77,9 @@ function visible(text: string): string {
   });
 }
 
-const WIDE =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]/u;
-const COMBINING = /\p{Mn}|\p{Me}|\p{Cf}/u;
-
-/** The number of terminal columns that the text occupies. */
+/** Measures in pieces, because `stringWidth()` takes minutes for 300,000 characters on Node 20. */
 function displayWidth(text: string): number {
-  let width = 0;
-  for (const character of text) {
-    if (WIDE.test(character)) width += 2;
-    else if (!COMBINING.test(character)) width += 1;
-  }
-  return width;
+  return (text.match(/.{1,500}/gsu) ?? []).reduce((width, piece) => width + stringWidth(piece), 0);
 }
 
 function padEnd(text: string, width: number): string {
