@@ -46,6 +46,10 @@ describe.each(ENGINES)('calls that the stored schema has on $name', (engine) => 
     ).execute();
     await update({ net: '0.50', gross: () => 'ROUND(:net * 1.19, 2)' }, { net: 0.5 }).execute();
     await update({ net: () => 'net + 10', gross: () => 'ROUND((net + 10) * 1.19, 2)' }).execute();
+    await update(
+      { net: '10.50', gross: () => 'ROUND(:net * 1.19, 2)' },
+      { net: '10.50' },
+    ).execute();
     await source.batch([
       update({ gross: () => GROSS }),
       { sql: `UPDATE price SET gross = ${GROSS}` },
