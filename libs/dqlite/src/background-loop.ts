@@ -2,7 +2,7 @@
 import { addAbortHandler } from './abort-handlers.js';
 import { inRootContext } from './root-context.js';
 import { timerMs } from './time-limit.js';
-import { alignedMs, clearTimeout, nextTurn, setTimeout } from './timers.js';
+import { backoffDelay, alignedMs, clearTimeout, nextTurn, setTimeout } from './timers.js';
 
 export interface BackgroundLoopOptions {
   /** Runs one round. It may return the milliseconds until the next. Otherwise, the loop waits until it is woken. */
@@ -140,7 +140,7 @@ export class BackgroundLoop {
     if (this.#isStopped || this.#pauses > 0) return;
     if (backoff !== undefined && this.#failures > 0) {
       this.#isBackingOff = true;
-      this.#wait(Math.min(backoff.firstMs * 2 ** (this.#failures - 1), backoff.maxMs));
+      this.#wait(backoffDelay(backoff.firstMs, backoff.maxMs, this.#failures - 1));
     } else if (this.#isWoken || (coalesce && delayMs === 0)) this.wake();
     else if (delayMs !== undefined) this.#wait(delayMs);
   }

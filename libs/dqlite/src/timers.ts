@@ -43,6 +43,12 @@ export function alignedMs(intervalMs: number): number {
   return Math.ceil(Math.round((now + intervalMs) / TICK_MS) * TICK_MS - now);
 }
 
+/** Exponential backoff: doubles `baseMs` once, or `doublings` times, up to `maxMs`. */
+export function backoffDelay(baseMs: number, maxMs: number, doublings = 1): number {
+  // Limit the exponent, because 0 * Infinity is NaN.
+  return Math.min(baseMs * 2 ** Math.min(doublings, 50), maxMs);
+}
+
 /**
  * Like `setInterval()`, but with {@link alignedMs}, and without keeping the process alive.
  *

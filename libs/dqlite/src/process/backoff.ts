@@ -1,4 +1,5 @@
 /** The delay before a crashed database process is restarted. */
+import { backoffDelay } from '../timers.js';
 
 const FIRST_MS = 100;
 const LONGEST_MS = 10_000;
@@ -12,8 +13,6 @@ export class Backoff {
   /** @param ranMs how long the process ran before it crashed, in milliseconds; 0 if it never started */
   next(ranMs: number): number {
     if (ranMs >= STABLE_MS) this.#failures = 0;
-    const delay = Math.min(FIRST_MS * 2 ** this.#failures, LONGEST_MS);
-    this.#failures += 1;
-    return delay;
+    return backoffDelay(FIRST_MS, LONGEST_MS, this.#failures++);
   }
 }

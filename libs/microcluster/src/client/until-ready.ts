@@ -1,5 +1,5 @@
 /** Polls a daemon until it is ready (`waitready`). */
-import { performance, sleep } from '@microcluster/dqlite/internal/timers';
+import { backoffDelay, performance, sleep } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 
@@ -36,7 +36,7 @@ export async function untilReady(
   const { signal, timeoutMs = 0 } = options;
   const deadline = timeoutMs > 0 ? performance.now() + timeoutMs : Infinity;
   let lastError = '';
-  for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
+  for (let pause = FIRST_PAUSE_MS; ; pause = backoffDelay(pause, LONGEST_PAUSE_MS)) {
     try {
       const left = Math.ceil(deadline - performance.now());
       await poll(Math.max(1, Math.min(POLL_TIMEOUT_MS, left)), signal);

@@ -16,6 +16,7 @@ export {
 } from '@microcluster/dqlite/internal/cluster-size';
 export { inRootContext } from '@microcluster/dqlite/internal/root-context';
 export {
+  backoffDelay,
   clearTimeout,
   currentDate,
   nextTurn,

@@ -1,6 +1,6 @@
 /** Long tasks that run on one member at a time. */
 import { ClusterEvents, ClusterState, LocalWrites } from '@microcluster/nest';
-import { inRootContext, performance } from '@microcluster/nest/timers';
+import { backoffDelay, inRootContext, performance } from '@microcluster/nest/timers';
 import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { z } from 'zod';
@@ -95,7 +95,7 @@ export class Singletons implements OnModuleInit {
       if (failedAfterMs === undefined || failedAfterMs > LAST_RESTART_MS)
         restartMs = FIRST_RESTART_MS;
       await pause(restartMs, stopping);
-      restartMs = Math.min(2 * restartMs, LAST_RESTART_MS);
+      restartMs = backoffDelay(restartMs, LAST_RESTART_MS);
     }
   }
 

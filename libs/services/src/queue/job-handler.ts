@@ -1,4 +1,5 @@
 /** The decorator for methods that process jobs. */
+import { backoffDelay } from '@microcluster/nest/timers';
 import type { EntityManager } from 'typeorm';
 import { MethodKind, type ContextDecorator } from '../common/decorated-methods.js';
 import { parse } from '../common/validation.js';
@@ -102,6 +103,5 @@ export function retryDelayMs(
   attempt: number,
   random: number,
 ): number {
-  const doubled = backoffMs * 2 ** Math.min(attempt - 1, 50);
-  return Math.round(Math.min(doubled * (1 + random / 4), maxBackoffMs));
+  return Math.round(backoffDelay(backoffMs * (1 + random / 4), maxBackoffMs, attempt - 1));
 }

@@ -1,5 +1,6 @@
 /** Decides when a transfer may be attempted. All times are monotonic milliseconds, which the caller supplies. */
 import { isDeepStrictEqual } from 'node:util';
+import { backoffDelay } from '../../timers.js';
 
 /** How long the same voter must be preferred, or the leader must lag, before that causes a transfer. */
 export const SETTLE_MS = 10_000;
@@ -41,7 +42,7 @@ export class TransferBackoff {
       if (now > until + MEMORY_MS) this.#delays.delete(voter);
     }
     const last = this.#delays.get(id);
-    const ms = last === undefined ? FIRST_DELAY_MS : Math.min(2 * last.ms, this.maxDelayMs);
+    const ms = last === undefined ? FIRST_DELAY_MS : backoffDelay(last.ms, this.maxDelayMs);
     this.#delays.set(id, { ms, until: now + ms });
   }
 }

@@ -2,7 +2,7 @@
 import { anySignal } from '../../any-signal.js';
 import { DqliteError, toError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
-import { performance, sleep } from '../../timers.js';
+import { backoffDelay, performance, sleep } from '../../timers.js';
 import type { Dial, NodeRole } from '../../values.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
@@ -239,7 +239,7 @@ export class LeaderSearch {
   #nextBackoff(backoffMs: number, { since }: PollSchedule): number {
     let longMs = Math.min((performance.now() - since) * PAUSE_FRACTION, MAX_PAUSE_MS);
     for (const { deadline } of this.#waiters) longMs = Math.min(longMs, deadline.remainingMs / 4);
-    return Math.min(backoffMs * 2, Math.max(this.#maxBackoffMs, longMs));
+    return backoffDelay(backoffMs, Math.max(this.#maxBackoffMs, longMs));
   }
 
   /** One waiter gets the connection, if the confirmation is newer than its call. The others get the address. */

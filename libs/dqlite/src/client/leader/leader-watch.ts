@@ -1,6 +1,6 @@
 /** Detects that a silent leader has been replaced. A hung machine does not close its sockets. */
 import { timerMs } from '../../time-limit.js';
-import { clearTimeout, setTimeout } from '../../timers.js';
+import { backoffDelay, clearTimeout, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import { Deadline } from '../deadline.js';
 import type { LeaderSearch } from './leader-search.js';
@@ -87,7 +87,7 @@ export class LeaderWatch {
     );
     const lost = stillSilent.filter(({ address }) => stalled.has(address));
     if (leader !== undefined && lost.length > 0) this.#options.onLeaderChanged(leader, lost);
-    else this.#pauseMs = Math.min(this.#pauseMs * 2, MAX_PAUSE_MS);
+    else this.#pauseMs = backoffDelay(this.#pauseMs, MAX_PAUSE_MS);
   }
 
   #leader(): Promise<string | undefined> {

@@ -12,7 +12,7 @@ import { skimSegment } from '../../native/segment.js';
 import { readVote, type Vote } from '../../native/raft-vote.js';
 import { isSmallCluster } from '../../cluster-size.js';
 import { timeLimit } from '../../time-limit.js';
-import { performance, sleep } from '../../timers.js';
+import { backoffDelay, performance, sleep } from '../../timers.js';
 import type { RaftMember } from '../node-requests.js';
 import { injectMessage, readView, type NodeView, type LocalNode } from './local-node.js';
 import type { PeerFailureDetector } from './peer-failure-detector.js';
@@ -132,7 +132,7 @@ export class LeaderMonitor {
       if (waitedMs >= (turn - defeatsSince(first, before, now)) * TURN_MS) {
         // The node ignores the message while an entry is not on its disk yet, so it may take several attempts.
         if (await this.#isLostByMajority(leader, members)) await this.#campaign(leader, now.term);
-        else pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
+        else pauseMs = backoffDelay(pauseMs, LONGEST_PAUSE_MS);
       }
       before = now;
       await sleep(pauseMs, { signal: this.#closing.signal });

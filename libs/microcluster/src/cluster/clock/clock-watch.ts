@@ -1,7 +1,7 @@
 /** Compares this member's clock with the voters', and tells which of them are wrong. See DESIGN.md. */
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
+import { backoffDelay, currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { NodeInfo } from '@microcluster/dqlite';
@@ -149,7 +149,7 @@ export class ClockWatch {
       readings.size === peers.length && [...readings.values()].every((it) => agreesWith(it, own));
     this.intervalMs = isConclusive
       ? longestMs
-      : Math.min(Math.max(2 * this.intervalMs, TICK_MS), longestMs);
+      : backoffDelay(Math.max(this.intervalMs, TICK_MS / 2), longestMs);
   }
 
   private conclude(

@@ -1,4 +1,5 @@
 /** Handles a release whose migration fails on the cluster's data. */
+import { backoffDelay } from '@microcluster/dqlite/internal/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { isMigrationFault } from '../../database/migrations/dry-run/migration-fault.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -10,7 +11,7 @@ import type { UpgradeNotices } from './upgrade-notices.js';
 const LONGEST_PAUSE = 10 * 60_000;
 
 export function nextRetryDelay(previousMs: number): number {
-  return Math.min(2 * previousMs, LONGEST_PAUSE);
+  return backoffDelay(previousMs, LONGEST_PAUSE);
 }
 
 export interface MigrationRetryDeps {
