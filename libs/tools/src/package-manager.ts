@@ -1,6 +1,7 @@
 /** Finds the package manager that runs a project's scripts. */
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { z } from 'zod';
 import { ancestors } from './bundle/installed-package.js';
 
@@ -61,8 +62,8 @@ export function scriptCommand(project: string, script: string, args: string): st
 
 function readManifest(folder: string): z.infer<typeof manifestSchema> {
   try {
-    const text = readFileSync(join(folder, 'package.json'), 'utf8');
-    return manifestSchema.parse(JSON.parse(text.replace(/^\uFEFF/, '')));
+    const text = legacyHookDecode(readFileSync(join(folder, 'package.json')));
+    return manifestSchema.parse(JSON.parse(text));
   } catch {
     return manifestSchema.parse({});
   }

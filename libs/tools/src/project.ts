@@ -1,6 +1,7 @@
 /** The application that a command works on. */
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { z } from 'zod';
 import { ToolError } from './tool-error.js';
 
@@ -32,8 +33,7 @@ export async function readProject(directory: string = process.cwd()): Promise<Pr
   const path = join(directory, 'package.json');
   let json: unknown;
   try {
-    // Remove a byte order mark, which npm accepts.
-    json = JSON.parse((await readFile(path, 'utf8')).replace(/^\uFEFF/, ''));
+    json = JSON.parse(legacyHookDecode(await readFile(path)));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     throw new ToolError(

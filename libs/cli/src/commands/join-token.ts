@@ -54,7 +54,7 @@ export async function joinToken(
 
 async function readTokenFile(file: string, signal: AbortSignal): Promise<string> {
   try {
-    return decodeText(await readFile(file, { signal }));
+    return decodeText(await readFile(file, { signal }), 'it');
   } catch (cause) {
     signal.throwIfAborted();
     throw new Error(`The token cannot be read from ${file}: ${describeError(cause)}`, { cause });

@@ -83,7 +83,7 @@ export interface ConsoleFile {
   /** The name on the user's machine. Never use it as a path. */
   readonly name: string;
   readonly bytes: Buffer;
-  /** Decodes UTF-8 or UTF-16, without a byte order mark and with `\n` as line breaks. Rejects other files beside the field. */
+  /** Decodes UTF-8, or UTF-16 with a byte order mark, to text with `\n` as line breaks. Rejects other files beside the field. */
   text(): string;
 }
 

@@ -138,7 +138,7 @@ describe('readManagementTarget', () => {
   it.each([
     Buffer.from('\ufeffa_b.c\r\n'),
     Buffer.from('\ufeffa_b.c\r\n', 'utf16le'),
-    Buffer.from('a_b.c', 'utf16le').swap16(),
+    Buffer.from('\ufeffa_b.c', 'utf16le').swap16(),
   ])('reads a token in any encoding (%#)', async (bytes) => {
     expect(await read(bytes)).toMatchObject({ apiToken: 'a_b.c' });
   });

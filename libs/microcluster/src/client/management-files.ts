@@ -14,7 +14,7 @@ const MAX_CA_FILE_BYTES = 4 * 1024 * 1024;
 
 /** A {@link ManagementTarget} whose token and CA are in files. */
 export interface ManagementTargetFiles extends Pick<ManagementTarget, 'url' | 'fingerprint'> {
-  /** UTF-8 or UTF-16. A byte order mark and surrounding white space are ignored. */
+  /** UTF-8, or UTF-16 with a byte order mark. Surrounding white space is ignored. */
   readonly apiTokenFile: string;
   /** PEM or DER. */
   readonly caFile?: string | undefined;
@@ -36,7 +36,7 @@ export async function readManagementTarget({
 
 async function readApiToken(file: string): Promise<string> {
   const source = `The API token file ${quoted(file)}`;
-  const token = decodeText(await read(file, source, MAX_TOKEN_FILE_BYTES)).trim();
+  const token = decodeText(await read(file, source, MAX_TOKEN_FILE_BYTES), source).trim();
   if (isBearerToken(token)) return token;
   throw new InvalidValueError(
     `${source} ${token === '' ? 'is empty' : 'contains something other than a token'}; save only the standard output of "microctl api-tokens create" in it`,

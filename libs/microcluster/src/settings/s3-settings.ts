@@ -164,7 +164,7 @@ function checkCredentials(credentials: Partial<S3Credentials>, source: string): 
 async function readCredentials(file: string, profile: string): Promise<S3Credentials> {
   const variables: Record<string, string> = {};
   let section = profile;
-  for (const line of decodeText(await readFile(file)).split(/\r\n?|\n/)) {
+  for (const line of decodeText(await readFile(file), file).split(/\r\n?|\n/)) {
     section = /^\s*\[(?:profile )?(.+)\]/.exec(line)?.[1]?.trim() ?? section;
     const [, name, value = ''] = /^\s*(?:export )?(aws_\w+)\s*=(.*)$/i.exec(line) ?? [];
     if (name === undefined || section !== profile) continue;

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { isInside } from '../source-folders.js';
 import { withCliName } from './bundle-code.js';
 import type { FileTree } from './file-tree.js';
@@ -97,8 +98,8 @@ async function ownFiles({ graph, entries }: CopyOptions): Promise<string[]> {
  * reads, the user name may be a token too.
  */
 async function withoutCredentials(file: string): Promise<string> {
-  const text = await readFile(file, 'utf8');
-  const manifest = { ...JSON.parse(text.replace(/^\uFEFF/, '')), scripts: undefined };
+  const text = legacyHookDecode(await readFile(file));
+  const manifest = { ...JSON.parse(text), scripts: undefined };
   for (const field of Object.keys(manifest).filter((it) => PACKAGE_MANAGER_FIELD.test(it))) {
     const value = JSON.stringify(manifest[field]);
     manifest[field] = JSON.parse(value.replaceAll(/(?<=:\/\/)[^/@"\s]+@/g, ''));

@@ -1,6 +1,7 @@
 /** Finds installed npm packages. Node's resolver cannot, because `exports` may hide a package's manifest. */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { z } from 'zod';
 import { ToolError } from '../tool-error.js';
 
@@ -87,9 +88,7 @@ function firstPackage(folders: readonly string[]): InstalledPackage | undefined 
     const path = join(folder, 'package.json');
     if (!existsSync(path)) continue;
     // Skip a manifest without a name, which only sets the module type of a subfolder.
-    const { data } = manifestSchema.safeParse(
-      JSON.parse(readFileSync(path, 'utf8').replace(/^\uFEFF/, '')),
-    );
+    const { data } = manifestSchema.safeParse(JSON.parse(legacyHookDecode(readFileSync(path))));
     if (data !== undefined) return { ...data, directory: realpathSync(folder) };
   }
   return undefined;

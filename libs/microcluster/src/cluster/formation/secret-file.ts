@@ -27,8 +27,8 @@ export interface SecretFile {
  * @throws InvalidValueError that names the file and says what to do
  */
 export async function readSecretFile(file: string): Promise<SecretFile> {
-  const invalid = (problem: string) =>
-    new InvalidValueError(`The secret file ${quoted(file)} ${problem}`);
+  const source = `The secret file ${quoted(file)}`;
+  const invalid = (problem: string) => new InvalidValueError(`${source} ${problem}`);
   const unreadable = (error: unknown): never => {
     if (isSystemError(error, 'ENOENT')) throw invalid(`does not exist; ${CREATE}`);
     throw invalid(`cannot be read: ${errorMessage(withFileHint(error))}`);
@@ -37,7 +37,7 @@ export async function readSecretFile(file: string): Promise<SecretFile> {
   // Require a regular file, because every round reads it again.
   if (!status.isFile()) throw invalid('is not a regular file; check the path');
   if (status.size > MAX_FILE_BYTES) throw invalid('is too large for a secret; check the path');
-  const lines = decodeText(await readFile(file).catch(unreadable)).split(/\r\n?|\n/);
+  const lines = decodeText(await readFile(file).catch(unreadable), source).split(/\r\n?|\n/);
   const secrets = new Set<string>();
   for (const [index, line] of lines.map((text) => text.trim()).entries()) {
     if (line === '' || line.startsWith('#')) continue;

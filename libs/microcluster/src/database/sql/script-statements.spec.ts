@@ -44,6 +44,13 @@ it.each(['utf8', 'utf16le'] as const)(
 
 it.each([
   ['an unclosed quote', Buffer.from(`a;\nb ';${'c;'.repeat(50)}`), 'on line 2 is longer than 40'],
+  [
+    'an invalid byte in a chunk that starts inside a character',
+    Buffer.concat([Buffer.from('a;\n é\n'), Buffer.of(0xff, 0x0a)]),
+    'is not UTF-8 (line 3)',
+  ],
+  ['a truncated last character', Buffer.from('a;\né').subarray(0, -1), 'is not UTF-8 (line 2)'],
+  ['UTF-16 without a BOM', Buffer.from('a;', 'utf16le'), 'UTF-16 without a byte order mark'],
   ['Latin-1', Buffer.from(`a;\nb;\nc;\n'é';`, 'latin1'), 'is not UTF-8 (line 4)'],
   [
     'a comment that hides lines',

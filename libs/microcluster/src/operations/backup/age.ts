@@ -45,7 +45,7 @@ export async function readIdentities(file: string): Promise<Decrypter> {
   if (/AGE-SECRET-KEY-/i.test(file)) {
     throw new InvalidValueError('Pass the path of the identity file, not the private key itself');
   }
-  const text = decodeText(await buffer(createReadStream(file, { end: MAX_IDENTITY_BYTES })));
+  const text = decodeText(await buffer(createReadStream(file, { end: MAX_IDENTITY_BYTES })), file);
   const keys = text.match(/^[ \t]*AGE-SECRET-KEY-\S+/gm) ?? [];
   if (keys.length === 0) {
     throw new InvalidValueError(

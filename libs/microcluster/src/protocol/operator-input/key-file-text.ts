@@ -19,7 +19,7 @@ export function decodeKeyFile(bytes: Buffer, source: string): string {
   const text = isDer(bytes) ? (certificateOf(bytes) ?? privateKeyOf(bytes)) : decodeText(bytes);
   if (text !== undefined && !text.includes('\0')) return text;
   throw new InvalidValueError(
-    `${source} is not PEM, but binary, such as PKCS#12 (.pfx, .p12), PKCS#7 (.p7b), a Java key store (.jks) or an encrypted key; convert it with openssl pkcs12, pkcs7 or pkey (for a .jks, run keytool -importkeystore first)`,
+    `${source} is not PEM, but binary, such as PKCS#12 (.pfx, .p12), PKCS#7 (.p7b), a Java key store (.jks) or an encrypted key; convert it with openssl pkcs12, pkcs7 or pkey (for a .jks, run keytool -importkeystore first). If it is UTF-16 without a byte order mark, save it as UTF-8`,
   );
 }
 
