@@ -120,7 +120,7 @@ export class RoleManager {
       : this.#assume(session, targets, signal);
   }
 
-  /** A leader of an earlier release does not demote its stand-by, which a rollback or a compaction has left. */
+  /** A Go leader does not demote its stand-by, which a rollback or a compaction has left. */
   async #leaveUnsupportedRole(session: LeaderSession, view: ClusterView): Promise<boolean> {
     const { context } = this.#options;
     const selfAsStandBy = <Node extends NodeInfo>(nodes: readonly Node[]): Node | undefined =>

@@ -51,7 +51,7 @@ export function findSystemProblem(operation: SystemOperation, error: unknown): P
 }
 
 /**
- * The outermost reason of `error` and its causes. Go daemons and older releases send no reason with most messages that
+ * The outermost reason of `error` and its causes. Go daemons send no reason with most messages that
  * the protocol fixes, so those are identified by their text.
  */
 export function identifyReason(error: unknown): string | undefined {

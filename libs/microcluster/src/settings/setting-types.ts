@@ -114,7 +114,7 @@ export function oneOf<const Choice extends string>(...choices: Choice[]): Settin
   };
 }
 
-/** The number of voters of a Go member, of an earlier release, and of a member without the setting. */
+/** The number of voters of a Go member, and of a member without the setting. */
 export const DEFAULT_VOTERS = 3;
 const VOTER_COUNTS = [DEFAULT_VOTERS, 5, 7] as const;
 

@@ -4,7 +4,7 @@ import type { NodeInfo } from '../../values.js';
 export interface LeadershipPolicy {
   /** Whether this member should not lead, for example because its disk is full. Called twice a second. */
   isUnfit(): boolean;
-  /** The addresses of those `voters` that this member knows to be unfit. Earlier releases do not declare it. */
+  /** The addresses of those `voters` that this member knows to be unfit. */
   unfitAmong(voters: readonly NodeInfo[]): readonly string[];
   /** Called when an automatic transfer has failed or was postponed. */
   onFailure(error: unknown): void;

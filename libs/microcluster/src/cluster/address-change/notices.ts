@@ -19,7 +19,7 @@ export const NOTICES = {
     `previous IP, ${RESERVATION}. The cluster then continues by itself, and you can change one IP at a time.`,
   moveRejected: (from: string, to: string): string =>
     `This machine cannot move from the IP ${from} to ${to}, because it is a copy of a member, or because another ` +
-    'member runs an older release. Reinstall a copy. Otherwise, upgrade the other members, ' +
+    'member runs Go Microcluster. Reinstall a copy. Otherwise, upgrade the other members, ' +
     `or give it the IP ${from} again.`,
   noQuorum: (): string =>
     'This machine cannot reach enough members of its cluster. Check that they are on and connected. If their IPs ' +

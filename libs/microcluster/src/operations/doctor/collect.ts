@@ -9,6 +9,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { RequestOptions } from '../../client/exchange.js';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
+import { isGoPeer } from '../../client/peer-kind.js';
 import { readClock } from '../../cluster/clock/read-clock.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -196,13 +197,12 @@ function limitOf({ timeoutMs, signal }: Call): AbortSignal {
   return anySignal(timeLimit(timeoutMs), signal);
 }
 
-/** Requests a member's report. If the member has no such endpoint, requests its version instead. */
+/** Requests a member's report. A Go member has only a version. */
 async function requestReport(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
   try {
     return await fetchReport(client, call);
   } catch (error) {
-    const status = isClientError(error, 'REPLIED') ? error.status : undefined;
-    if (status === 404) return requestVersion(client, call);
+    if (isGoPeer(error)) return requestVersion(client, call);
     return failedResponse(error, errorMessage(error));
   }
 }

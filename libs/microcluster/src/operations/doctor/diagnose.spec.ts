@@ -77,7 +77,7 @@ const cases: readonly Case[] = [
     found: [{ severity: 'warning', problem: expect.stringContaining('had stopped applying') }],
   },
   {
-    when: 'an earlier release reports a restart without its cause',
+    when: 'a database process was restarted because it did not respond',
     facts: withDatabaseProcess({ stall_restarts: 1 }),
     found: [{ severity: 'warning', problem: expect.stringContaining('did not respond') }],
   },

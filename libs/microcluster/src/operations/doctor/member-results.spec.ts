@@ -83,7 +83,7 @@ describe('a failing readiness check', () => {
   it.each<[string, Partial<MemberReport>, string]>([
     ['of the application', proxy, 'warning readiness c2'],
     ['without a leader', failing('leader', 'query'), 'warning readiness c2'],
-    ['of an earlier release', { leader: '', nodes: [] }, 'warning readiness c2'],
+    ['whose checks have not finished', { leader: '', nodes: [] }, 'warning readiness c2'],
     ['with a known cause', { ...failing('disk'), disk_full: true }, 'critical disk c2'],
     ['with a doctor check of its name', { ...proxy, findings: [own] }, 'warning proxy c2'],
   ])('%s is one finding', (_, changes, finding) => {

@@ -1,6 +1,6 @@
 /** What the daemon and keepalived's configuration must agree on. */
 
-/** The probe that decides whether a member may hold the address. To an earlier release, it is `/livez`. */
+/** The probe that decides whether a member may hold the address. */
 export const HOLDER_CHECK = '/livez?virtual-address';
 export const CHECK_INTERVAL_MS = 1_000;
 /** keepalived acts on this many consecutive failures of a check. */
