@@ -40,10 +40,10 @@ export async function measureBackups(directory, { rounds, log }) {
         operation: 'MB',
         run: () => timed(file, cluster.pids, work),
       });
-      await member.control('backup', file);
+      await member.control('backup', file, '--yes');
       const cases = [
         caseOf(copy, undefined, () => copied(file)),
-        caseOf(`backup, rows of ${row}`, copy, () => member.control('backup', file)),
+        caseOf(`backup, rows of ${row}`, copy, () => member.control('backup', file, '--yes')),
         caseOf(`restore, rows of ${row}`, copy, () => member.control('restore', file, '--yes')),
       ];
       results.push(...(await measureInRounds(cases, { workers: 1, rounds, log })));

@@ -114,7 +114,8 @@ describe('a backup', () => {
 
   it('is restored on all members, but only after confirmation and if it is intact', async () => {
     const before = await listed(first);
-    await first.control('backup', file);
+    await expect(first.control('backup', file)).rejects.toThrow('Pass --yes to overwrite');
+    await first.control('backup', file, '--yes');
     await create(first, 'after the backup');
     const unasked = await first.tryControl('restore', file);
     expect([unasked.code, unasked.err]).toEqual([

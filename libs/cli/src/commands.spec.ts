@@ -82,6 +82,18 @@ describe('init', () => {
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('Pass a file name') });
   });
 
+  it.each(['backup', 'support'])('%s overwrites no file without --yes', async (command) => {
+    const directory = await mkdtemp(path.join(tmpdir(), 'backup-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const file = path.join(directory, 'monday');
+    await writeFile(file, 'precious');
+    expect(await microctl([], [command, file])).toMatchObject({
+      requests: [],
+      code: 1,
+      err: expect.stringContaining(`Pass --yes to overwrite ${file}`),
+    });
+  });
+
   it('prompts before it overwrites a backup', async () => {
     const directory = await mkdtemp(path.join(tmpdir(), 'backup-'));
     onTestFinished(() => rm(directory, { recursive: true }));

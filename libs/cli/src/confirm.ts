@@ -5,7 +5,7 @@ export interface YesFlag {
   readonly yes?: boolean;
 }
 
-/** Rejects a change that must not proceed unconfirmed. @param purpose completes "Pass --yes to" */
+/** Lets a command fail before the slow work that precedes its prompt. @param purpose completes "Pass --yes to" */
 export function requireTerminalOrYes(
   { terminal }: Settings,
   isConfirmed: boolean,
@@ -16,16 +16,20 @@ export function requireTerminalOrYes(
 }
 
 /**
- * Prompts for confirmation. Does nothing if there is no terminal or `--yes` was given.
+ * Prompts for confirmation, unless `--yes` was given.
  *
- * @throws Error if the answer is not `yes`
+ * @param purpose completes "Pass --yes to"
+ * @throws Error if there is no terminal, or if the answer is not `yes`
  */
 export async function confirm(
-  { terminal, signal }: Settings,
+  settings: Settings,
   question: string,
   isConfirmed: boolean,
+  purpose = 'proceed',
 ): Promise<void> {
-  if (isConfirmed || !terminal.isInteractive) return;
+  requireTerminalOrYes(settings, isConfirmed, purpose);
+  if (isConfirmed) return;
+  const { terminal, signal } = settings;
   const answer = await terminal.ask(`${question} (yes/no): `, signal);
   if (answer.trim().toLowerCase() !== 'yes') throw new Error('Aborted; nothing was changed');
 }

@@ -28,7 +28,8 @@ export async function backUp(
     );
   }
   if (existsSync(file)) {
-    await confirm(settings, `${file} exists. Overwrite it with a new backup?`, isConfirmed);
+    const question = `${file} exists. Overwrite it with a new backup?`;
+    await confirm(settings, question, isConfirmed, `overwrite ${file}`);
   }
   const app = await appOf(settings);
   await withProgress(settings, 'Writing the backup', () => app.backUp(file, { timeoutMs, signal }));

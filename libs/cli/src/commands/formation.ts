@@ -1,5 +1,5 @@
 /** `microctl formation`: the two decisions that formation leaves to an operator. */
-import { confirm, requireTerminalOrYes, type YesFlag } from '../confirm.js';
+import { confirm, type YesFlag } from '../confirm.js';
 import { request } from '../connection.js';
 import type { Settings } from '../settings.js';
 
@@ -13,11 +13,11 @@ export async function reset(
   settings: Settings,
   { yes: isConfirmed = false }: YesFlag,
 ): Promise<void> {
-  requireTerminalOrYes(settings, isConfirmed, 'let this machine form or join a different cluster');
   await confirm(
     settings,
     'If the previous cluster still exists, the founders may then form a second one. Reset this machine?',
     isConfirmed,
+    'let this machine form or join a different cluster',
   );
   await request(settings, 'DELETE', '/core/control/formation');
 }

@@ -72,6 +72,14 @@ it('asks for confirmation on a terminal', async () => {
   });
 });
 
+it('needs --yes for a confirmation without a terminal', async () => {
+  expect(await microctl(['history', 'clear'], [GROUPS])).toMatchObject({
+    code: 1,
+    requests: { length: 1 },
+    err: expect.stringContaining('Pass --yes to run "history clear"'),
+  });
+});
+
 it('lists the groups in the help, and does not fetch them for a built-in command', async () => {
   const { out } = await microctl(['--help'], [GROUPS]);
   expect(out).toMatch(/^Libraries:\n {2}history +Read the history log/m);

@@ -41,7 +41,7 @@ export async function runLibraryCommand(
   { group, name, args, options, format, yes, member }: LibraryCall,
 ): Promise<void> {
   assertFormat(format);
-  if (question !== undefined) await confirm(settings, question, yes);
+  if (question !== undefined) await confirm(settings, question, yes, `run "${group} ${name}"`);
   const [path, body] = [`${group}/${name}`, { args, options }];
   const response = await (member === undefined
     ? request(settings, 'POST', `${COMMANDS_PATH}/${path}`, { body })

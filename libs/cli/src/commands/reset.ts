@@ -1,7 +1,7 @@
 /** `microctl cluster reset`: deletes a cluster that has one member. */
 import { RESET_PATH, resetReplySchema } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { confirm, requireTerminalOrYes, type YesFlag } from '../confirm.js';
+import { confirm, type YesFlag } from '../confirm.js';
 import { parseResponse, requestCurrent } from '../connection.js';
 import { withHookProgress } from '../hook-progress.js';
 import { withProgress } from '../progress.js';
@@ -14,12 +14,8 @@ export async function resetMember(
   { force = false, yes = false }: YesFlag & { readonly force?: boolean },
 ): Promise<void> {
   const { terminal } = settings;
-  requireTerminalOrYes(settings, yes, 'delete the cluster and all its data');
-  await confirm(
-    settings,
-    `This deletes the cluster with all its data and users. To keep the data, run "backup" first. Reset ${name}?`,
-    yes,
-  );
+  const question = `This deletes the cluster with all its data and users. To keep the data, run "backup" first. Reset ${name}?`;
+  await confirm(settings, question, yes, 'delete the cluster and all its data');
   const response = await withProgress(settings, `Resetting ${name}`, (progress) =>
     withHookProgress(settings, progress, () =>
       requestCurrent(settings, 'POST', RESET_PATH, { body: { name, force } }),

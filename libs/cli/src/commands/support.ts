@@ -14,10 +14,8 @@ export async function support(
 ): Promise<void> {
   const { terminal, signal } = settings;
   if (file === '-' || file === '') throw new Error('Pass a file name, such as support.tar.gz');
-  if (existsSync(file) && !isConfirmed) {
-    if (!terminal.isInteractive)
-      throw new Error(`${file} exists. Pass another name, or --yes to overwrite it`);
-    await confirm(settings, `${file} exists. Overwrite it?`, false);
+  if (existsSync(file)) {
+    await confirm(settings, `${file} exists. Overwrite it?`, isConfirmed, `overwrite ${file}`);
   }
   const app = await localAppOf(settings);
   const { missing } = await withProgress(settings, 'Writing the support archive', (progress) =>

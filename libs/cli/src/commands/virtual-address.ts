@@ -4,7 +4,7 @@ import {
   VIRTUAL_ADDRESS_PATH,
 } from '@microcluster/nest/internal/protocol';
 import { visible } from '@microcluster/nest/operator-input';
-import { confirm, requireTerminalOrYes, type YesFlag } from '../confirm.js';
+import { confirm, type YesFlag } from '../confirm.js';
 import { parseResponse, requestCurrent } from '../connection.js';
 import type { Settings } from '../settings.js';
 
@@ -13,9 +13,8 @@ export async function setVirtualAddress(
   address: string,
   { yes = false }: YesFlag,
 ): Promise<void> {
-  requireTerminalOrYes(settings, yes, 'set the virtual address');
   const question = `If another device uses ${visible(address)}, both become unreachable at times. Is the address unused?`;
-  await confirm(settings, question, yes);
+  await confirm(settings, question, yes, 'set the virtual address');
   const response = await requestCurrent(settings, 'PUT', VIRTUAL_ADDRESS_PATH, {
     body: { address },
   });
@@ -27,12 +26,8 @@ export async function clearVirtualAddress(
   settings: Settings,
   { yes = false }: YesFlag,
 ): Promise<void> {
-  requireTerminalOrYes(settings, yes, 'clear the virtual address');
-  await confirm(
-    settings,
-    'Clients will no longer reach the cluster at its virtual address. Clear it?',
-    yes,
-  );
+  const question = 'Clients will no longer reach the cluster at its virtual address. Clear it?';
+  await confirm(settings, question, yes, 'clear the virtual address');
   await requestCurrent(settings, 'DELETE', VIRTUAL_ADDRESS_PATH);
   settings.terminal.out(
     "Cleared the cluster's virtual address. A machine with MICROCLUSTER_VIRTUAL_ADDRESS keeps its own.\n",

@@ -73,7 +73,7 @@ export function defineSupport(program: Command, { lazy }: Definitions): void {
     'Write an archive that describes the cluster, without secrets',
     '0',
   )
-    .option('-y, --yes', 'overwrite an existing file without prompting')
+    .option('-y, --yes', 'overwrite an existing file; required for that without a terminal')
     .addHelpText(
       'after',
       "\nThe tar.gz archive has the doctor's findings, and the events, metrics and versions of all members.\n" +

@@ -16,7 +16,7 @@ export function defineData(program: Command, { lazy }: Definitions): void {
     .action(lazy(async () => (await import('../commands/sql.js')).sql));
 
   leaf(program, 'backup [file]', 'Write a backup of the database to a file', '0')
-    .option('-y, --yes', 'overwrite an existing backup without prompting')
+    .option('-y, --yes', 'overwrite an existing backup; required for that without a terminal')
     .addHelpText(
       'after',
       '\nThe cluster keeps accepting writes. If the daemon is stopped, the backup is created from its files.',

@@ -87,7 +87,8 @@ function defineGroup(program: Command, { perform }: Definitions, group: CommandG
     for (const [flags, meaning] of Object.entries(declared.options ?? {}))
       command.option(flags, meaning);
     if (declared.columns !== undefined) command.option('-f, --format <format>', FORMATS, 'table');
-    if (declared.confirm !== undefined) command.option('-y, --yes', 'do not ask for confirmation');
+    if (declared.confirm !== undefined)
+      command.option('-y, --yes', 'skip the confirmation prompt; required without a terminal');
     // A command that declares `--target` keeps its own meaning of the option.
     const ownsTarget = command.options.some(({ flags }) => /--(?:no-)?target(?![\w-])/.test(flags));
     if (!ownsTarget) withTargetOption(command);

@@ -106,7 +106,7 @@ export interface CliCommandOptions {
    * selects all properties of the first row.
    */
   readonly columns?: readonly string[];
-  /** A question to ask on a terminal first. The command then has `--yes`. */
+  /** A question to ask on a terminal first. The command then has `--yes`, which it requires without a terminal. */
   readonly confirm?: string;
   /** The scope that a client of the management server needs. Default `commands`, which only `admin` includes. */
   readonly scope?: string;
