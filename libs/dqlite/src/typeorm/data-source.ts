@@ -13,7 +13,7 @@ import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOp
 import type { Consistency } from '../client/index.js';
 import { checkReadOptions } from '../client/local/read-options.js';
 import { DqliteError } from '../errors/index.js';
-import { warnAboutIgnoredOptions } from './ignored-options.js';
+import { checkIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { runBatch } from './batch.js';
 import { parseBatch } from './batch-input.js';
@@ -96,8 +96,8 @@ export class DqliteDataSource extends SqliteDataSource {
     }
     checkReadOptions(options);
     checkPortedFrom(options.portedFrom);
+    checkIgnoredOptions(options);
     super(options, engine);
-    warnAboutIgnoredOptions(options);
     this.sharedOptions = options;
   }
 

@@ -1,14 +1,24 @@
-/** Warns about the options of TypeORM's drivers, which have no effect here. */
+/** Reports the options of TypeORM's drivers, which have no effect here. */
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
+import { DqliteError } from '../errors/index.js';
 import { warnOnce } from './warn-once.js';
 
-/** For each option of `better-sqlite3`, why it has no effect or what to use instead. */
+const NOT_ENCRYPTED = 'the database is not encrypted; encrypt the file system instead';
+const WRITABLE = 'the database accepts writes; use readTransaction() instead';
+
+/** The options of the SQLite drivers that protect data, and what to do instead. */
+const REJECTED: Readonly<Record<string, string>> = {
+  key: NOT_ENCRYPTED,
+  encryptionKey: NOT_ENCRYPTED,
+  readonly: WRITABLE,
+  readOnly: WRITABLE,
+  fileMustExist: 'the engine creates a missing database; check for it before you open it',
+  // The function may set a key or `query_only`.
+  prepareDatabase: 'connections cannot be given keys, functions, extensions or settings',
+};
+
+/** For each other option of `better-sqlite3`, why it has no effect or what to use instead. */
 const ADVICE: Readonly<Record<string, string>> = {
-  prepareDatabase:
-    'the function is never called, because connections cannot be given functions, extensions or settings',
-  key: 'the database is not encrypted; encrypt the file system instead',
-  readonly: 'the database accepts writes; use readTransaction() instead',
-  fileMustExist: 'the engine creates a missing database',
   timeout: "set the engine's deadlineMs, or use withOptions({ deadlineMs })",
   verbose: "use the option 'logging' instead",
   nativeBinding: 'better-sqlite3 is not used',
@@ -64,9 +74,14 @@ const EFFECTIVE: Readonly<Record<TypeormOption | OwnOption, true>> = {
   synchronize: true,
 };
 
-/** With `portedFrom`, every unknown option may be one of the original driver. */
-export function warnAboutIgnoredOptions(options: { readonly portedFrom?: string }): void {
+/** @throws DqliteError `MISUSE` for an option that would protect data. The others cause a warning. */
+export function checkIgnoredOptions(options: { readonly portedFrom?: string }): void {
   for (const [name, value] of Object.entries(options)) {
+    if (value && Object.hasOwn(REJECTED, name)) {
+      const reason = `it has no effect, because ${REJECTED[name]}. Remove the option`;
+      throw new DqliteError('MISUSE', { what: `The TypeORM option '${name}'`, reason });
+    }
+    // With `portedFrom`, every unknown option may be one of the original driver.
     const isUnknown = options.portedFrom && value !== undefined && !Object.hasOwn(EFFECTIVE, name);
     const advice = Object.hasOwn(ADVICE, name)
       ? value && ADVICE[name]
@@ -75,7 +90,7 @@ export function warnAboutIgnoredOptions(options: { readonly portedFrom?: string 
   }
 }
 
-/** An ignored option is not rejected, because applications that pass it must still start after an upgrade. */
+/** Only for an option without which the data is as safe. */
 export function warnAboutIgnored(option: string, advice: string): void {
   warnOnce('DQLITE_IGNORED_OPTION', `${option} has no effect: ${advice}. Remove it.`);
 }

@@ -230,15 +230,13 @@ describe('the entities of a ported application', () => {
     expect(warnings).toEqual([expect.stringContaining("'materialized' of the view Totals")]);
   });
 
-  it('cause a warning for each constraint that is not enforced as declared', async () => {
+  it('cause a warning for a constraint that is checked earlier than declared', async () => {
     const warnings = recordWarnings();
     await build('postgres', {
       uniques: [{ columns: ['id'], deferrable: 'INITIALLY IMMEDIATE' }],
-      exclusions: [{ expression: 'USING gist (id WITH =)' }],
     });
     expect(warnings).toEqual([
       expect.stringContaining("'deferrable' of the unique constraint E0(id) has no effect"),
-      expect.stringContaining('The exclusion constraint of E0 has no effect'),
     ]);
   });
 });

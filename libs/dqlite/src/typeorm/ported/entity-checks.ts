@@ -10,9 +10,17 @@ import { DqliteError } from '../../errors/index.js';
 import { warnAboutIgnored } from '../ignored-options.js';
 import { portedFrom } from './ported-from.js';
 
-/** @throws DqliteError `MISUSE` if queries would read other rows than in the original database */
+/** @throws DqliteError `MISUSE` if a constraint would not be enforced, or if queries would read other rows */
 export function checkEntities(dataSource: DataSource): void {
   rejectMergedTables(dataSource);
+  const exclusive = dataSource.entityMetadatas.find(hasExclusion);
+  if (exclusive !== undefined) {
+    throw new DqliteError('MISUSE', {
+      what: `The exclusion constraint of ${exclusive.name}`,
+      reason:
+        'SQLite cannot enforce it; remove it, and check the condition in a trigger or in a transaction',
+    });
+  }
   if (portedFrom(dataSource) !== 'postgres') return;
   for (const entity of dataSource.entityMetadatas) {
     const { name, tableMetadataArgs, uniques } = entity;
@@ -26,12 +34,6 @@ export function checkEntities(dataSource: DataSource): void {
       warnAboutIgnored(
         `The option 'deferrable' of the unique constraint ${name}(${columns.map((it) => it.propertyPath).join(', ')})`,
         'SQLite checks the constraint at once, after each row',
-      );
-    }
-    if (hasExclusion(entity)) {
-      warnAboutIgnored(
-        `The exclusion constraint of ${name}`,
-        'check the condition in a transaction, or in a trigger',
       );
     }
   }

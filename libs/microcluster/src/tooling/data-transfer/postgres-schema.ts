@@ -27,7 +27,7 @@ export class PostgresSchema {
     const table = Table.create(entity, server.dataSource.driver);
     await this.createPrerequisites(entity, table);
     this.created.push({ entity, table });
-    const bare = Object.assign(table.clone(), { checks: [], exclusions: [], indices: [] });
+    const bare = Object.assign(table.clone(), { checks: [], indices: [] });
     for (const column of bare.columns) delete column.default;
     const create = (): Promise<void> => server.createTable(bare, false, false, false);
     const computed = bare.columns.filter(({ asExpression }) => asExpression);
@@ -95,17 +95,11 @@ export class PostgresSchema {
       });
     }
     // Iterate over a copy, because TypeORM appends what it creates to the table's lists.
-    const { checks, exclusions, indices } = table.clone();
+    const { checks, indices } = table.clone();
     for (const it of checks) {
       await this.tryTo(`the check ${it.expression} of ${tableName}`, () =>
         server.createCheckConstraint(table, it),
       );
-    }
-    for (const it of exclusions) {
-      await this.tryTo(`the exclusion constraint ${it.name} of ${tableName}`, async () => {
-        await this.createExtension('btree_gist');
-        await server.createExclusionConstraint(table, it);
-      });
     }
     for (const it of indices) {
       // Build the index normally, because a transaction cannot build one concurrently.
