@@ -23,7 +23,7 @@ it.skipIf(!canCreateHosts)('keeps its name when the host name changes', async ()
 });
 
 it('reports ignored settings in the log and the doctor, before and after the bootstrap', async () => {
-  const env = { MICROCLUSTER_BACKUP_DIR: '/backups', MICROCLUSTER_SECRET_FILE: '/secret' };
+  const env = { MICROCLUSTER_BACKUP_S3_BUCKET: 'notes', MICROCLUSTER_SECRET_FILE: '/secret' };
   await using cluster = await DaemonCluster.prepare(1, { env });
   const member = cluster.member(1);
   const diagnoses = async (): Promise<string[]> => [
@@ -34,7 +34,7 @@ it('reports ignored settings in the log and the doctor, before and after the boo
   const before = await diagnoses();
   await member.bootstrap();
   for (const text of [await member.log(1_000), ...before, ...(await diagnoses())]) {
-    expect(text).toContain('Did you mean MICROCLUSTER_BACKUP_DIRECTORY?');
+    expect(text).toContain('Did you mean MICROCLUSTER_BACKUP_S3_URL?');
     expect(text).toContain('Set MICROCLUSTER_FOUNDERS');
   }
 });

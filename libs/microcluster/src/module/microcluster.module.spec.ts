@@ -308,3 +308,8 @@ describe('MicroclusterModule', () => {
     await expect(start(module)).rejects.toThrow('forRootAsync() returned undefined');
   });
 });
+
+it('rejects an option of forRootAsync that only its factory can provide', () => {
+  const options = { useFactory: () => ({ version: '1' }), backups: { recipients: ['age1'] } };
+  expect(() => MicroclusterModule.forRootAsync(options)).toThrow('would ignore the option backups');
+});

@@ -14,6 +14,7 @@ import { parseFeature, type FeatureOptions } from '../settings/features.js';
 import { loadDaemonArgs } from '../settings/load-daemon-args.js';
 import { type ManagementOptions } from '../settings/management-settings.js';
 import {
+  OPTION_NAMES,
   parseDaemonArgs,
   type ParsedDaemonArgs,
   DAEMON_ARGS,
@@ -158,6 +159,12 @@ function providersOf(options: DaemonArgsAsyncInput): Provider[] {
     ...(apiExtensions === undefined ? {} : { apiExtensions }),
     ...(servers === undefined ? {} : { servers }),
   };
+  const misplaced = OPTION_NAMES.find((name) => Reflect.get(options, name) && !(name in fixed));
+  if (misplaced !== undefined) {
+    throw new ConfigurationError(
+      `MicroclusterModule.forRootAsync would ignore the option ${misplaced}. Return it from the factory instead`,
+    );
+  }
   const combine = async (
     adjust: DaemonArgsAdjustment,
     result: DynamicDaemonArgs,

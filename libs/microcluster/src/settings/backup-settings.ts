@@ -17,8 +17,6 @@ export interface ParsedBackups {
   readonly s3?: S3Location | undefined;
   /** Empty if backups are not encrypted. */
   readonly recipients: readonly string[];
-  /** Whether post-quantum keys were listed with classical ones. `recipients` then has only the classical keys. */
-  readonly hasMixedRecipients?: boolean;
   readonly intervalMs: number;
   readonly keep: number;
   readonly keepHourly?: number | undefined;
@@ -48,7 +46,13 @@ const s3Options = z.strictObject(
 );
 
 /** The option's fields, each by itself. {@link parseBackups} validates their combination. */
-export const backupOptions = z.object({ ...schemasOf('backups.'), s3: s3Options.optional() });
+export const backupOptions = z.strictObject(
+  { ...schemasOf('backups.'), s3: s3Options.optional() },
+  {
+    error:
+      'must be an object with only directory, s3, recipients, intervalMs, keep, keepHourly and keepDaily',
+  },
+);
 
 /**
  * Combines the option with the environment, field by field. An empty variable counts as not set.
@@ -70,10 +74,13 @@ export function parseBackups(
   }
   // Only now, because an invalid variable must not prevent a start without backups.
   const settings = readSettings('backups.', options, environment);
-  const listed = (settings.recipients ?? []).map(parseRecipient);
+  const recipients = (settings.recipients ?? []).map(parseRecipient);
   // Reject a mix of both kinds, as the age specification advises. Such a file is only as strong as its classical key.
-  const classical = listed.filter((recipient) => !recipient.startsWith('age1pq1'));
-  const recipients = classical.length > 0 ? classical : listed;
+  if (new Set(recipients.map((recipient) => recipient.startsWith('age1pq1'))).size > 1) {
+    throw new InvalidValueError(
+      'The backup recipients mix post-quantum keys (age1pq1) with classical ones; list keys of one kind in backups.recipients or MICROCLUSTER_BACKUP_RECIPIENTS',
+    );
+  }
   if (url !== undefined && recipients.length === 0) {
     throw new InvalidValueError(
       'Backups in S3 are encrypted; create a key with age-keygen on another machine, and set backups.recipients or MICROCLUSTER_BACKUP_RECIPIENTS to its public key',
@@ -84,7 +91,6 @@ export function parseBackups(
     directory: directory === undefined ? undefined : path.resolve(directory),
     s3: url === undefined ? undefined : parseS3Location(url, options?.s3 ?? {}, environment),
     recipients,
-    ...(recipients.length < listed.length && { hasMixedRecipients: true }),
   };
 }
 

@@ -77,7 +77,6 @@ it.each<[Record<string, string>, Partial<UnparsedDaemonArgs>, string]>([
   [{ METRICS: ':9464' }, { runOptions: {} }, 'MICROCLUSTER_METRICS has no effect'],
   [{ READY_TIMEOUT: '1m' }, { timeouts: { probe: 100 } }, 'READY_TIMEOUT has no effect'],
   [{ LOG_LEVEL: 'debug' }, { runOptions: { logs: { format: 'json' } } }, 'LOG_LEVEL has no effect'],
-  [{ TRY_UPDATES: '1' }, {}, 'MICROCLUSTER_TRY_UPDATES has no effect'],
 ])('reports %j with the options %j', (variables, options, text) => {
   expect(ignored(variables, options)).toEqual([expect.stringContaining(text)]);
 });
@@ -87,7 +86,7 @@ it.each<[Record<string, string>, Partial<UnparsedDaemonArgs>]>([
   [{ DRAIN_TIMEOUT: '1s' }, { drainConnectionsTimeout: 0 }],
   [{ LOG_FORMAT: 'json' }, { runOptions: { logs: { format: 'json' } } }],
   [{ LOG_FORMAT: 'json' }, { runOptions: { logger: false } }],
-  [{ TRY_UPDATES: '0' }, { runOptions: {} }],
+  [{ TRY_UPDATES: '0' }, {}],
   [{ HEARTBEAT: '\r', URL: 'x', LIBDQLITE: 'x', PLAN_DIRECTORY: 'x', KEEP_TEST_FILES: '1' }, {}],
 ])('accepts %j with the options %j', (variables, options) => {
   expect(ignored(variables, options)).toEqual([]);
@@ -114,13 +113,27 @@ it('accepts empty variables, and a management server that is turned off', () => 
   ).toEqual([]);
 });
 
-it('never encrypts for both kinds of recipient, and reports the kind that it omits', () => {
+it('rejects a dry run that the program would ignore, because it would migrate the real data', () => {
+  expect(() => ignored({ TRY_UPDATES: '1' })).toThrow('Start the program with runDaemon()');
+});
+
+it('rejects a mix of classical and post-quantum recipients, some of which could not decrypt', () => {
   const [classical, postQuantum] = [`age1${'q'.repeat(58)}`, 'age1pq1qqq'];
   const parse = (...recipients: string[]) =>
     parseDaemonArgs({ stateDir: '/s', version: '1', backups: { directory: '/b', recipients } }, {});
   expect(parse(postQuantum).backups?.recipients).toEqual([postQuantum]);
-  expect(parse(postQuantum, classical)).toMatchObject({
-    backups: { recipients: [classical] },
-    ignoredSettings: [{ severity: 'warning', problem: expect.stringContaining('cannot decrypt') }],
-  });
+  expect(() => parse(postQuantum, classical)).toThrow('list keys of one kind');
+});
+
+it.each<[object, string]>([
+  [{ backups: { directory: '/b', recipient: ['age1'] } }, 'backups must be an object with only'],
+  [{ backup: { directory: '/b' } }, 'backup is unknown; did you mean backups?'],
+  [{ typeORM: {} }, 'typeORM is unknown; did you mean typeorm?'],
+])('rejects the misspelled option in %j', (options, message) => {
+  expect(() => ignored({}, options)).toThrow(message);
+});
+
+it("accepts an application's own settings among the options", () => {
+  const options: object = { port: 3000, backup: true, backups: { directory: '/b' } };
+  expect(ignored({}, options)).toEqual([]);
 });

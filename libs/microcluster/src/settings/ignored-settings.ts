@@ -1,13 +1,19 @@
-/** Finds the settings that have no effect, for the log and the doctor. It quotes no value, which could be a secret. */
-import { visible } from '../protocol/operator-input/typed-word.js';
+/** Finds the settings that have no effect, and rejects those that put data at risk. It quotes no value, which could be a secret. */
+import { InvalidValueError } from '../errors/invalid-value-error.js';
+import { parseEnvFlag, visible } from '../protocol/operator-input/typed-word.js';
 import type { ParsedBackups } from './backup-settings.js';
 import type { DynamicSettings } from './daemon-settings.js';
 import type { ParsedFormation } from './formation-settings.js';
-import { KNOWN_VARIABLES, nearestVariable, unknownVariables } from './known-variables.js';
+import {
+  KNOWN_VARIABLES,
+  misspelledVariables,
+  nearestVariable,
+  unknownVariables,
+} from './known-variables.js';
 import type { ParsedManagement } from './management-settings.js';
 import { variableIn, type Environment } from './read-settings.js';
 import { SETTING_ENTRIES } from './settings-table.js';
-import { isTestProcess } from './test-process.js';
+import { isDaemonProcess, isTestProcess } from './test-process.js';
 
 export interface IgnoredSetting {
   readonly severity: 'warning' | 'info';
@@ -28,6 +34,27 @@ interface Enabled {
   readonly formation: ParsedFormation | undefined;
   readonly backups: ParsedBackups | undefined;
   readonly virtualAddress: string | undefined;
+}
+
+/** @throws InvalidValueError for a near miss of a variable that is not set, or for a dry run that would be a real start */
+export function rejectIgnoredVariables(options: GivenOptions, environment: Environment): void {
+  // An option takes precedence over its variable, and the application may have read it from a variable of its own.
+  const overridden = SETTING_ENTRIES.filter(
+    ([option]) => valueOf(option, options) !== undefined,
+  ).map(([, { variable, flagVariable }]) => variable ?? flagVariable);
+  const unset = KNOWN_VARIABLES.filter(
+    (name) => !variableIn(environment, name) && !overridden.includes(name),
+  );
+  const problems = misspelledVariables(environment, unset).map(
+    ([name, intended]) =>
+      `The environment variable ${visible(name)} is unknown. Did you mean ${intended}? Rename or remove it`,
+  );
+  if (!isDaemonProcess() && parseEnvFlag(environment['MICROCLUSTER_TRY_UPDATES'] ?? '') !== false) {
+    problems.push(
+      'MICROCLUSTER_TRY_UPDATES has no effect, so the migrations would change the real data. Start the program with runDaemon(), or remove the variable',
+    );
+  }
+  if (problems.length > 0) throw new InvalidValueError(problems.join('. '));
 }
 
 export function findIgnoredSettings(
@@ -72,15 +99,6 @@ export function findIgnoredSettings(
   if (virtualAddress === undefined) {
     const given = variables(/^MICROCLUSTER_VIRTUAL_/);
     found.push(...incomplete(given, NO_VIRTUAL_ADDRESS, 'MICROCLUSTER_VIRTUAL_ADDRESS'));
-  }
-  if (backups?.hasMixedRecipients === true) {
-    found.push({
-      severity: 'warning',
-      problem:
-        'The post-quantum recipients (age1pq1) cannot decrypt new backups, because they are mixed with classical recipients',
-      repair:
-        'List keys of one kind in MICROCLUSTER_BACKUP_RECIPIENTS or backups.recipients, and restart the daemon',
-    });
   }
   return found;
 }
@@ -129,24 +147,22 @@ export function closedServer(server: string, member: string): IgnoredSetting {
  * set takes precedence anyway, and so does its own logger.
  */
 function unreadVariables(options: GivenOptions, environment: Environment): IgnoredSetting[] {
-  const { runOptions } = options;
-  const all = { ...options, logs: runOptions?.logs };
   // A Debian package sets these without knowing whether its program reads them.
   const defaults = variableIn(environment, 'MICROCLUSTER_PACKAGE_DEFAULTS')?.split(',') ?? [];
-  const unread = (name: string | undefined, repair: string): IgnoredSetting[] => {
+  return SETTING_ENTRIES.flatMap(([option, { flagVariable: name }]) => {
     const value = name && variableIn(environment, name);
     if (value === undefined || defaults.includes(`${name}=${value}`)) return [];
+    const hasOwnLogger = option.startsWith('logs.') && options.runOptions?.logger !== undefined;
+    if (valueOf(option, options) !== undefined || hasOwnLogger) return [];
     const problem = `The environment variable ${name} has no effect, because this program does not read it`;
-    return [{ severity: 'warning', problem, repair: `${repair}, or remove the variable` }];
-  };
-  const found = SETTING_ENTRIES.flatMap(([option, { flagVariable }]) => {
-    const value = option.split('.').reduce<unknown>((group, key) => Object(group)[key], all);
-    const hasOwnLogger = option.startsWith('logs.') && runOptions?.logger !== undefined;
-    if (value !== undefined || hasOwnLogger) return [];
-    return unread(flagVariable, `Pass flags: true to runDaemon(), set the option ${option}`);
+    const repair = `Pass flags: true to runDaemon(), set the option ${option}, or remove the variable`;
+    return [{ severity: 'warning', problem, repair }];
   });
-  if (runOptions !== undefined) return found;
-  return [...found, ...unread('MICROCLUSTER_TRY_UPDATES', 'Start the program with runDaemon()')];
+}
+
+function valueOf(option: string, options: GivenOptions): unknown {
+  const all = { ...options, logs: options.runOptions?.logs };
+  return option.split('.').reduce<unknown>((group, key) => Object(group)[key], all);
 }
 
 /** A name that resembles none of ours may be the application's own, and must not make the doctor fail. */

@@ -1,4 +1,5 @@
 /** Finds misspelled environment variables. */
+import { isNearMiss } from './near-miss.js';
 import { variableIn, type Environment } from './read-settings.js';
 import { SETTING_ENTRIES } from './settings-table.js';
 
@@ -13,6 +14,7 @@ export const KNOWN_VARIABLES: readonly string[] = [
   'MICROCLUSTER_TRY_UPDATES',
   'MICROCLUSTER_VIRTUAL_ADDRESS',
   'SCHEMA_UPDATE',
+  'STATE_DIR_ALLOW_TMPFS',
   // microctl
   'MICROCLUSTER_API_TOKEN_FILE',
   'MICROCLUSTER_CA_FILE',
@@ -31,19 +33,36 @@ export const KNOWN_VARIABLES: readonly string[] = [
   'MICROCLUSTER_TEST_SIZE_THRESHOLD',
 ].toSorted();
 
-/** Matches `NAME=value` for what Kubernetes injects for a service, such as `microcluster` or `microcluster-members`. */
+/** Matches `NAME=value` for what Kubernetes or Docker injects for a service, such as `microcluster` or `microcluster-members`. */
 const SERVICE_LINK =
-  /^\w+_(?:SERVICE_(?:HOST|PORT\w*)=|PORT_\d+_(?:TCP|UDP|SCTP)\w*=|PORT=(?:tcp|udp|sctp):)/;
+  /^\w+_(?:SERVICE_(?:HOST|PORT\w*)=|PORT_\d+_(?:TCP|UDP|SCTP)\w*=|PORT=(?:tcp|udp|sctp):|NAME=\/|ENV_)/;
+/** Matches `NAME=value` for an attempt to set the recipients under any name, which would leave backups unencrypted. */
+const ANY_RECIPIENTS = /^(?=MICROCLUSTER_).*(?:BACKUP.*RECIPIENT.*=|=\W*age1)/i;
 /** Two swapped letters in a name of four still reach this. */
 const MIN_SIMILARITY = 0.4;
 
 /** The `MICROCLUSTER_` variables that have a value, and that no package reads. */
 export function unknownVariables(environment: Environment): string[] {
+  return otherVariables(environment).filter((name) => PREFIX.test(name));
+}
+
+/** Each variable that is a near miss of one of `candidates`, with that name. */
+export function misspelledVariables(
+  environment: Environment,
+  candidates: readonly string[],
+): [name: string, intended: string][] {
+  return otherVariables(environment).flatMap((name) => {
+    const intended = ANY_RECIPIENTS.test(`${name}=${environment[name]}`)
+      ? candidates.find((known) => known === 'MICROCLUSTER_BACKUP_RECIPIENTS')
+      : candidates.find((known) => isNearMiss(name, known));
+    return intended === undefined ? [] : [[name, intended]];
+  });
+}
+
+function otherVariables(environment: Environment): string[] {
   return Object.keys(environment)
-    .filter((name) => PREFIX.test(name) && !KNOWN_VARIABLES.includes(name))
-    .filter(
-      (name) => variableIn(environment, name) && !SERVICE_LINK.test(`${name}=${environment[name]}`),
-    )
+    .filter((name) => !KNOWN_VARIABLES.includes(name) && variableIn(environment, name))
+    .filter((name) => !SERVICE_LINK.test(`${name}=${environment[name]}`))
     .toSorted();
 }
 

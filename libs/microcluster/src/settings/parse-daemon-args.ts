@@ -14,13 +14,19 @@ import {
   type Founder,
   type ParsedFormation,
 } from './formation-settings.js';
-import { findIgnoredSettings, type GivenOptions, type IgnoredSetting } from './ignored-settings.js';
+import {
+  findIgnoredSettings,
+  rejectIgnoredVariables,
+  type GivenOptions,
+  type IgnoredSetting,
+} from './ignored-settings.js';
 import {
   managementOptions,
   parseManagement,
   type ParsedManagement,
 } from './management-settings.js';
 import { parseMemberAddresses } from './member-addresses.js';
+import { isNearMiss } from './near-miss.js';
 import type { Routes } from './network-routes.js';
 import { withScriptAdvice } from './script-advice.js';
 import { readSettings, schemaOf, schemasOf, type Settings } from './read-settings.js';
@@ -40,6 +46,8 @@ export interface UnparsedDaemonArgs
   readonly moveManagementTo?: string;
   /** Only in tests. Default: none. */
   readonly routes?: Routes;
+  /** Only in tests: accepts a state directory on tmpfs. Default `false`. */
+  readonly allowTmpfs?: boolean;
 }
 
 /** The options with all defaults applied. All durations are in milliseconds. */
@@ -66,6 +74,8 @@ export interface ParsedDaemonArgs extends Omit<Settings<''>, 'failureDomain'> {
   readonly servers: NonNullable<StaticDaemonArgs['servers']>;
   /** Only in tests. */
   readonly routes?: Routes;
+  /** Only in tests. */
+  readonly allowTmpfs?: boolean;
 }
 
 const flag = z.boolean({ error: 'must be true or false' });
@@ -118,6 +128,8 @@ const schema = z.object({
   backups: backupOptions.optional(),
 });
 
+export const OPTION_NAMES: readonly string[] = Object.keys(schema.shape);
+
 /** Accepts a plain object or a class instance. */
 function areHooks(value: unknown): boolean {
   return (
@@ -148,6 +160,7 @@ export function parseDaemonArgs(
   environment: NodeJS.ProcessEnv = process.env,
   recorded?: Founder,
 ): ParsedDaemonArgs {
+  rejectIgnoredVariables(args, environment);
   const plain = readSettings('', args, environment);
   const parsed = schema.safeParse({ ...args, ...plain });
   // A value may break several rules of its field. Only the first is reported.
@@ -158,6 +171,11 @@ export function parseDaemonArgs(
   }
   if (args.migrations !== undefined && args.extensionsSchema !== undefined) {
     problems.set('migrations', 'and extensionsSchema are the same option, so set only migrations');
+  }
+  // Accept other unknown names, because an application may spread its own settings into the options.
+  for (const name of Object.keys(args)) {
+    const intended = OPTION_NAMES.find((known) => !(known in args) && isNearMiss(name, known));
+    if (intended !== undefined) problems.set(name, `is unknown; did you mean ${intended}?`);
   }
   if (!parsed.success || problems.size > 0) {
     const details = [...problems].map(([name, message]) => `${name} ${message}`);
@@ -207,6 +225,7 @@ export function parseDaemonArgs(
     apiExtensions: args.apiExtensions ?? [],
     servers: args.servers ?? {},
     ...(args.routes !== undefined && { routes: args.routes }),
+    ...(args.allowTmpfs === true && { allowTmpfs: true }),
   };
 }
 
