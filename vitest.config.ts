@@ -38,6 +38,8 @@ export default defineConfig({
     // Let Node load our compiled packages, once per process, as it does for users.
     server: { deps: { external: [/\/node_modules\//, /\/libs\/[^/]+\/dist\//] } },
     expect: { poll: { timeout: WAIT_TIMEOUT_MS } },
+    // The daemons of tests inherit it. Small disks are on a tmpfs, and so is the temporary folder of some systems.
+    env: { STATE_DIR_ALLOW_TMPFS: '1' },
     setupFiles: [
       'test/support/claim-worker-number.ts',
       'test/support/reset-stat-buffer.ts',

@@ -82,7 +82,7 @@ export function tcp(address) {
 export function startProcess(program, settings) {
   const child = fork(program, [JSON.stringify(settings)], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    env: { ...process.env, NO_COLOR: '1', NODE_ENV: 'production' },
+    env: { ...process.env, NO_COLOR: '1', NODE_ENV: 'production', STATE_DIR_ALLOW_TMPFS: '1' },
   });
   const exited = new Promise((resolve) => {
     child.once('exit', resolve);

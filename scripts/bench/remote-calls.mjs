@@ -30,7 +30,13 @@ export function startChild(
     execArgv: args,
     detached: true,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    env: { ...process.env, NO_COLOR: '1', NODE_ENV: 'production', ...env },
+    env: {
+      ...process.env,
+      NO_COLOR: '1',
+      NODE_ENV: 'production',
+      STATE_DIR_ALLOW_TMPFS: '1',
+      ...env,
+    },
   });
   const pending = new Map();
   const responseTo = (id, name) =>

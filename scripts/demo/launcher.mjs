@@ -43,7 +43,9 @@ export class Launcher {
   }
 
   /** Runs the command in its own process group, so that Ctrl-C reaches only this process. */
-  launch(commandLine, env) {
+  launch(commandLine, variables) {
+    // The data is disposable, and the temporary folder may be on a tmpfs.
+    const env = { STATE_DIR_ALLOW_TMPFS: '1', ...variables };
     const [command, ...args] = commandLine;
     const log = openSync(this.logFile, 'a');
     this.#child = spawn(command, args, { detached: true, stdio: ['ignore', log, log], env });

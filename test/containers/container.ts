@@ -42,6 +42,8 @@ export class Container {
 
   constructor({ root, config }: Image, host: Host, options: ContainerOptions) {
     const variables = Object.entries(options.environment ?? {}).map((entry) => entry.join('='));
+    // The volumes are in the temporary folder, which may be on a tmpfs.
+    variables.push('STATE_DIR_ALLOW_TMPFS=1');
     this.withEnvironment = ['/usr/bin/env', '--ignore-environment', ...config.Env, ...variables];
     this.user = options.user ?? config.User;
     const names = ['/etc/hosts', '/etc/resolv.conf'].map((file) => ({

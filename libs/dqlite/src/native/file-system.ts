@@ -11,6 +11,7 @@ const MIN_FREE_BLOCKS = 256;
 const PAGE_BYTES = 4096;
 const TYPES = {
   fuse: 0x65_73_55_46,
+  ramfs: 0x85_84_58_f6,
   tmpfs: 0x01_02_19_94,
   ubifs: 0x24_05_19_05,
   xfs: 0x58_46_53_42,
@@ -52,6 +53,12 @@ function readFragmentSize(directory: string): Promise<number> {
 
 function freeInodesOf({ files, ffree, bavail }: StatsFs): number | undefined {
   return files === 0 || bavail < MIN_FREE_BLOCKS ? undefined : ffree;
+}
+
+/** Whether the file system is tmpfs or ramfs. `false` if that is unknown. */
+export async function isInMemory(directory: string): Promise<boolean> {
+  const stats = await statfs(directory).catch(() => undefined);
+  return stats?.type === TYPES.tmpfs || stats?.type === TYPES.ramfs;
 }
 
 /** Whether the file system has space, but too few inodes. `false` if that is unknown. It blocks. */

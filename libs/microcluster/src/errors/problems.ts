@@ -242,6 +242,10 @@ export const PROBLEMS = {
     description: 'its file system does not support direct I/O, which dqlite needs',
     hint: 'move the state directory to a file system such as ext4 or XFS',
   },
+  STATE_ON_TMPFS: {
+    description: 'it is on tmpfs or ramfs, so a reboot deletes the data',
+    hint: 'move the state directory to a file system such as ext4 or XFS, or set STATE_DIR_ALLOW_TMPFS=1 for the daemon if the data is disposable',
+  },
   QUOTA_EXCEEDED: {
     system: ['daemon-file', 'EDQUOT'],
     description: "the daemon's account has exceeded its disk quota",

@@ -8,6 +8,7 @@ import type { DaemonArgs } from './daemon-args.js';
 export interface AdjustedDaemonArgs extends DaemonArgs {
   readonly routes?: Routes;
   readonly moveManagementTo?: string;
+  readonly allowTmpfs?: boolean;
 }
 
 /** Returns the options to use instead of `args`. */

@@ -55,6 +55,7 @@ export function adjustmentFor(settings: TestSettings): DaemonArgsAdjustment {
       ...chosen,
       ...(routes !== undefined && { routes }),
       stateDir,
+      allowTmpfs: true,
       servers: await moved(args.servers ?? {}, servers ?? {}, addresses),
     };
   };

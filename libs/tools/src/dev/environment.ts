@@ -17,6 +17,7 @@ export function inheritedEnvironment(): NodeJS.ProcessEnv {
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLES.includes(name)),
   );
+  env['STATE_DIR_ALLOW_TMPFS'] = '1';
   // Only the embedded engine runs on macOS.
   return process.platform === 'darwin' ? { ...env, MICROCLUSTER_ENGINE: 'sqlite' } : env;
 }

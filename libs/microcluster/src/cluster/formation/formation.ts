@@ -11,6 +11,7 @@ import type { ParsedFormation } from '../../settings/formation-settings.js';
 import { routeTo } from '../../settings/network-routes.js';
 import { resolveOwnAddress } from '../../settings/own-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { rejectTmpfs } from '../../settings/tmpfs.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
@@ -77,16 +78,18 @@ export class Formation {
     this.admissions = new Admissions({ ...deps, tokenFor });
   }
 
-  /** @throws InvalidValueError if the secret file is unusable. A member starts anyway, because it needs no secret. */
+  /** @throws InvalidValueError if the secret file or the file system is unusable. A member starts anyway. */
   static async open(deps: FormationDeps): Promise<Formation> {
     const { args, state, status } = deps;
+    const isMember = await hasMemberData(state.databasePath);
+    // Check before the first round, in which the founders could choose this machine, or issue a token for it.
+    if (!isMember) await rejectTmpfs(state, args);
     const machine = await LocalMachine.open({
       ...deps,
       stateDir: state.path,
       version: args.version,
       witness: args.witness,
     });
-    const isMember = await hasMemberData(state.databasePath);
     if ('fault' in machine.secretFile && !isMember) {
       throw new InvalidValueError(machine.secretFile.fault);
     }

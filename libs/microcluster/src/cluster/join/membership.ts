@@ -7,6 +7,7 @@ import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
 import type { ClusterMember, Control, TokenResponse } from '../../protocol/schemas.js';
 import { resolveOwnAddress } from '../../settings/own-address.js';
+import { rejectTmpfs } from '../../settings/tmpfs.js';
 import { rejectSharedAddress } from '../../settings/virtual-address-settings.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { admit, type AdmissionDeps } from './admit.js';
@@ -67,6 +68,7 @@ export class Membership {
       caller,
       ended: ended.signal,
     };
+    await rejectTmpfs(this.deps.state, this.deps.args);
     await this.checkAddress(request, signal);
     try {
       // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that

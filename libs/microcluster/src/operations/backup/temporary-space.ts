@@ -1,13 +1,13 @@
 /** Finds room for the temporary copy that a backup needs, also when the member's own disk is full. */
-import { access, constants, statfs } from 'node:fs/promises';
+import { access, constants } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
+import { isInMemory } from '@microcluster/dqlite/internal/file-system';
 import { reserveOf } from '../../database/engine/decide-space.js';
 import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
 const MIB = 2 ** 20;
-const TMPFS_TYPE = 0x01_02_19_94;
 /** A copy in memory must not get the database process killed. */
 const MEMORY_SHARE = 0.75;
 
@@ -46,6 +46,6 @@ async function usableBytes(directory: string, minimumFreeBytes: number): Promise
   await access(directory, constants.W_OK);
   const disk = await readSpace(directory);
   const usable = disk.free - reserveOf(disk, minimumFreeBytes);
-  if ((await statfs(directory)).type !== TMPFS_TYPE) return usable;
+  if (!(await isInMemory(directory))) return usable;
   return Math.min(usable, (await processMemory(process.pid)).available * MEMORY_SHARE);
 }

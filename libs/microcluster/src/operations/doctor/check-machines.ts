@@ -24,6 +24,7 @@ export function checkFileSystems(facts: Facts): Finding[] {
   const faults = new Map<string, FileSystemFault>();
   if (facts.fileSystemFault) faults.set(facts.self?.name ?? '', facts.fileSystemFault);
   for (const { name, report } of reportersOf(facts)) {
+    if (report.disk_is_tmpfs) faults.set(name, 'STATE_ON_TMPFS');
     if (report.disk_lacks_inodes) faults.set(name, 'INODES_EXHAUSTED');
   }
   return Array.from(faults, ([member, fault]) => ({
@@ -31,7 +32,7 @@ export function checkFileSystems(facts: Facts): Finding[] {
     severity: member === '' && fault === 'DIRECT_IO_UNSUPPORTED' ? 'warning' : 'critical',
     check: 'disk',
     member,
-    problem: `${member || 'The daemon'} cannot use its state directory: ${PROBLEMS[fault].description}`,
+    problem: `${member || 'The daemon'} cannot ${fault === 'STATE_ON_TMPFS' ? 'rely on' : 'use'} its state directory: ${PROBLEMS[fault].description}`,
     repair: repairFor(fault),
   }));
 }

@@ -49,7 +49,7 @@ export interface Facts {
   readonly insecurePaths: readonly InsecurePath[];
 }
 
-export type FileSystemFault = 'INODES_EXHAUSTED' | 'DIRECT_IO_UNSUPPORTED';
+export type FileSystemFault = 'INODES_EXHAUSTED' | 'DIRECT_IO_UNSUPPORTED' | 'STATE_ON_TMPFS';
 
 export interface SplitMember {
   readonly name: string;

@@ -5,6 +5,7 @@ import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { lacksDirectIo, lacksInodes } from '@microcluster/dqlite/internal/file-system';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
 import { engineFile } from '../../database/engine/recorded-engine.js';
+import { findOnTmpfs } from '../../settings/tmpfs.js';
 import { exposedKeys } from '../../state/certificates/exposed-keys.js';
 import { findInsecurePaths } from '../../state/insecure-paths.js';
 import type { Facts, FileSystemFault } from './facts.js';
@@ -59,6 +60,7 @@ export async function readFileFacts({
 export async function findFileSystemFault(stateDir: string): Promise<FileSystemFault | undefined> {
   const database = path.join(stateDir, 'database');
   if ([stateDir, database].some(lacksInodes)) return 'INODES_EXHAUSTED';
+  if (await findOnTmpfs({ path: stateDir, databasePath: database })) return 'STATE_ON_TMPFS';
   const engine = await engineFile.read(database).catch(() => undefined);
   // The database directory can be a mount point, and is missing or empty before initialization.
   const directory = engine === undefined ? stateDir : database;

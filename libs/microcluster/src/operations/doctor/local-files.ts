@@ -7,6 +7,7 @@ import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { findOnTmpfs } from '../../settings/tmpfs.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
 import { readLostMembers } from '../../state/lost-members.js';
 import { causeOf } from '../../state/repair-cause.js';
@@ -26,7 +27,7 @@ export interface LocalFilesDeps {
 export interface LocalFiles {
   readonly resources: Pick<
     MemberReport,
-    'disk_free' | 'disk_total' | 'disk_full' | 'disk_lacks_inodes' | 'memory' | 'memory_error'
+    `disk_${'free' | 'total' | 'full' | 'lacks_inodes' | 'is_tmpfs'}` | 'memory' | 'memory_error'
   >;
   readonly exposedKeys: readonly { readonly name: string; readonly file: string }[];
   readonly lostMembers: readonly { name: string; address: string; fingerprint: string }[];
@@ -88,7 +89,7 @@ async function memory({
 }
 
 /** The database directory can be a mount point, and does not exist before initialization. */
-async function disk({ state, runtime }: LocalFilesDeps): Promise<LocalFiles['resources']> {
+async function disk({ args, state, runtime }: LocalFilesDeps): Promise<LocalFiles['resources']> {
   const read = await Promise.allSettled([state.path, state.databasePath].map(readSpace));
   const spaces = read.flatMap((space) => (space.status === 'fulfilled' ? [space.value] : []));
   const [{ free, size } = { free: 0, size: 0 }] = spaces.toSorted((a, b) => a.free - b.free);
@@ -98,5 +99,6 @@ async function disk({ state, runtime }: LocalFilesDeps): Promise<LocalFiles['res
     disk_total: size,
     ...(isFull && { disk_full: true }),
     ...(spaces.some(isShortOfInodes) && { disk_lacks_inodes: true }),
+    ...((await findOnTmpfs(state, args)) !== undefined && { disk_is_tmpfs: true }),
   };
 }

@@ -164,6 +164,8 @@ export const memberReportSchema = goObject({
   disk_full: z.boolean().optional(),
   /** Present while either of those file systems has too few free inodes. */
   disk_lacks_inodes: z.boolean().optional(),
+  /** Present if either of them is tmpfs or ramfs, unless the data is declared disposable. */
+  disk_is_tmpfs: z.boolean().optional(),
   /** The free space plus the database's files. Absent if the member does not limit the database. */
   disk_capacity: countSchema.optional(),
   /** Faults of the disk and of the database's files. Absent if there are none. */
