@@ -172,7 +172,7 @@ describe.skipIf(!canCreateHosts || !keepalived)(
     });
 
     it('leaves a removed member, and all members once it is cleared', async () => {
-      await expect.poll(() => n1.control('cluster', 'remove', 'n3')).toBeDefined();
+      await expect.poll(() => n1.control('cluster', 'remove', 'n3', '--yes')).toBeDefined();
       await expect.poll(() => configured(n3)).toContain('has no virtual address');
       expect(await configured(n2)).toBe(ADDRESS);
 

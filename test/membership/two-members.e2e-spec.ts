@@ -28,7 +28,7 @@ it("is recovered from the stand-by after the loss of the voter's disk, with a wa
 
   expect({ code, err }).toEqual({ code: 0, err: expect.stringContaining('lack the last writes') });
   expect(await itemsAt(standBy)).toContain('kept');
-  await standBy.control('cluster', 'remove', 'c1', '--force');
+  await standBy.control('cluster', 'remove', 'c1', '--force', '--yes');
   await expect.poll(() => copiesAt(standBy), WAIT).toEqual(['c2']);
 });
 
@@ -37,13 +37,13 @@ it('keeps serving if the voter is removed just after the stand-by has died', asy
   const [voter, standBy] = cluster.members;
   await standBy.kill();
 
-  await expect(voter.control('cluster', 'remove', 'c1')).rejects.toThrow(/c2|offline/);
+  await expect(voter.control('cluster', 'remove', 'c1', '--yes')).rejects.toThrow(/c2|offline/);
 
   expect((await voter.request('POST', '/1.0/items', { name: 'later' })).status).toBe(200);
   expect((await voter.tryControl('doctor', '--format', 'json')).out).toContain(
     'Only c1 has a current copy of the data',
   );
-  await voter.control('cluster', 'remove', 'c2', '--force');
+  await voter.control('cluster', 'remove', 'c2', '--force', '--yes');
 });
 
 it('replicates a restore, and repairs a stand-by that has lost its log', async () => {
