@@ -27,7 +27,8 @@ import { join } from 'node:path';
 import { build } from './build.mjs';
 import { exitWithError, optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
-import { root, setUp } from './setup.mjs';
+import { LIBDQLITE } from '../libs/engine/source.mjs';
+import { isMacOs, root, setUp } from './setup.mjs';
 import { diskFloor } from './bench/floor.mjs';
 import { NETWORK_NAMES } from './bench/networks.mjs';
 import {
@@ -116,7 +117,8 @@ if (flags.setup) {
   await setUp({ log });
   await build({ log });
 }
-const library = await describeLibrary();
+// On macOS, only the cases without a cluster run.
+const library = isMacOs ? 'none' : `libdqlite ${LIBDQLITE.version} (the pinned engine)`;
 const { directory } = openScratch('bench');
 const results = [];
 const comparisons = [];
@@ -180,18 +182,6 @@ function namesOf(option, known) {
   const names = flags[option].split(',');
   if (names.every((name) => known.includes(name))) return names;
   return exitWithError(`--${option} takes one or more of ${known.join(',')}`);
-}
-
-/** Describes the library that the members load. Some cases run without one. */
-async function describeLibrary() {
-  const { findLibrary, isDqliteError } = await import('@microcluster/dqlite');
-  try {
-    const { name, version, isPinned, file } = findLibrary().profile;
-    return `${name} ${version} (${isPinned ? 'the pinned engine' : file})`;
-  } catch (error) {
-    if (isDqliteError(error, 'LIBRARY_MISSING')) return 'none';
-    throw error;
-  }
 }
 
 async function measureDatabase() {

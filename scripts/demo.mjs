@@ -2,7 +2,7 @@
  * Forms a real cluster on this machine and demonstrates replication, failover, jobs and an upgrade: `npm run demo`.
  *
  *   --keep        leave the cluster running, and print a login link for the console and example commands
- *   --single      run one member on the embedded engine (the default if libdqlite is missing)
+ *   --single      run one member on the embedded engine (the default on macOS)
  *   --no-setup    skip installation and build
  *
  * Exits with 0 only if every check passed. Removes its files and processes, also after a failure or Ctrl-C.
@@ -17,21 +17,20 @@ import { singleMemberDemo } from './demo/single-member-demo.mjs';
 import { setUpAndBuild } from './build.mjs';
 import { optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
-import { hasDqlite, setUp } from './setup.mjs';
+import { isMacOs } from './setup.mjs';
 
 const reporter = new Reporter();
 
 async function main() {
   const flags = optionsOf(import.meta.filename, {
     keep: { type: 'boolean', default: false },
-    single: { type: 'boolean', default: false },
+    single: { type: 'boolean', default: isMacOs },
     setup: { type: 'boolean', default: true },
   });
   const log = (text) => reporter.note(text);
+  const { single } = flags;
   // A cluster does not need the embedded engine, which is the slowest part of the setup.
-  if (flags.setup) await setUpAndBuild({ log, embedded: flags.single });
-  const single = flags.single || !(await hasDqlite());
-  if (flags.setup && single && !flags.single) await setUp({ log });
+  if (flags.setup) await setUpAndBuild({ log, embedded: single, pinned: !single });
 
   const { directory, keep } = openScratch('demo');
   // Node 22 and later would otherwise leave a compile cache in the system's temporary folder.
@@ -46,7 +45,7 @@ async function main() {
   try {
     if (single) {
       reporter.title(
-        'One member on the embedded engine (three need the pinned engine: npm run engine)',
+        'One member on the embedded engine (a cluster needs the pinned engine, on Linux)',
       );
       await singleMemberDemo(reporter, members[0], flags);
     } else {

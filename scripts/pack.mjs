@@ -2,10 +2,9 @@
  * Packs the packages into a folder: `npm run pack -- DIR`. An application then installs them with `npm install
  * DIR/*.tgz`. Runs the setup and the build first.
  *
- *   --no-engine   omit the package with the pinned engine; applications then need the distribution's libdqlite
+ *   --no-engine   omit the package with the pinned engine; applications can then use only the embedded engine
  */
 import './require-node.mjs';
-import { EngineBuildError } from '../libs/engine/cache.mjs';
 import { callersPath } from './options.mjs';
 import { makeOutputFolder, packClone } from './release/tarballs.mjs';
 import { isMacOs } from './setup.mjs';
@@ -25,8 +24,5 @@ try {
   console.log(`The packages are in ${target}. In an application, run: npm install ${target}/*.tgz`);
 } catch (error) {
   console.error(`Error: ${error.message}`);
-  if (error instanceof EngineBuildError) {
-    console.error(`To use the distribution's libdqlite instead, pass ${NO_ENGINE}.`);
-  }
   process.exitCode = 1;
 }

@@ -5,7 +5,7 @@
  * npm runs this as the root's `prepare` script. pnpm and Yarn run it as `prepack` of the selected workspace.
  */
 import './require-node.mjs';
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { build } from './build.mjs';
 import { gitEngineFolderOf, installEngine } from '../libs/engine/cache.mjs';
@@ -22,19 +22,9 @@ await runScript(async () => {
   // pnpm's temporary folder is inside node_modules, which the installation has just recreated.
   await mkdir(tmpdir(), { recursive: true });
   await build();
-  if (event === 'prepare' || process.env['npm_package_name'] === '@microcluster/dqlite') {
-    await addEngine();
+  const isDatabasePackage = process.env['npm_package_name'] === '@microcluster/dqlite';
+  if (!isMacOs && (event === 'prepare' || isDatabasePackage)) {
+    // Unlike the setup, this installs no system package.
+    await installEngine(root, { folder: gitEngineFolderOf(root), log: console.error });
   }
 });
-
-/** Installs no system package. If the engine cannot be built, the application uses the distribution's library. */
-async function addEngine() {
-  if (isMacOs) return;
-  const folder = gitEngineFolderOf(root);
-  try {
-    await installEngine(root, { folder, log: console.error });
-  } catch (error) {
-    await rm(folder, { recursive: true, force: true });
-    console.error(`${error.message}\nThe distribution's libdqlite is used instead.`);
-  }
-}

@@ -8,7 +8,6 @@
 import './require-node.mjs';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { arePinned } from '../libs/engine/recipe.mjs';
 import { callersPath, optionsOf, runScript } from './options.mjs';
 import {
   parseRepository,
@@ -52,13 +51,7 @@ await runScript(async () => {
 
 async function prepareForRegistry(unpacked, repository) {
   const manifest = JSON.parse(await readFile(join(unpacked, 'package.json'), 'utf8'));
-  const { name, version, bundles } = manifest;
-  if (bundles !== undefined && !arePinned(bundles)) {
-    throw new Error(
-      `The engine has libdqlite ${bundles.libdqlite} and SQLite ${bundles.sqlite}, but a release needs the pinned ` +
-        'versions. Supply their sources as docs/reference/engine.md describes, and run "npm run engine"',
-    );
-  }
+  const { name, version } = manifest;
   const origin = { repository, version, folder: folderOf(name) };
   const rewrite = async (file, change) => {
     const path = join(unpacked, file);

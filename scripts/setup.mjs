@@ -7,17 +7,10 @@
  *   --all   also install the system packages without which some tests are skipped
  */
 import './require-node.mjs';
-import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { hasProgram } from '../libs/engine/support/run.mjs';
-import {
-  cachedEngine,
-  engineFolderOf,
-  installEngine,
-  isEngineInstalled,
-} from '../libs/engine/cache.mjs';
+import { cachedEngine, installEngine, isEngineInstalled } from '../libs/engine/cache.mjs';
 import { missingTools } from '../libs/engine/dependencies.mjs';
 import { optionsOf, runScript } from './options.mjs';
 import { withLock } from '../libs/engine/support/lock.mjs';
@@ -31,7 +24,7 @@ import {
   hasSqliteLibrary,
   sqlite3Works,
 } from './setup/sqlite3.mjs';
-import { hasSystemDqlite, installSystemPackages } from './setup/system-packages.mjs';
+import { installSystemPackages } from './setup/system-packages.mjs';
 
 /** The repository. */
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
@@ -42,15 +35,14 @@ export const isMacOs = process.platform === 'darwin';
  * Installs whatever is missing.
  *
  * @param {{log?: (text: string) => void, embedded?: boolean, interop?: boolean, faults?: boolean,
- *   clocks?: boolean, inspection?: boolean, pinned?: 'required' | 'preferred' | 'skipped',
+ *   clocks?: boolean, inspection?: boolean, pinned?: boolean,
  *   meanwhile?: () => Promise<void>}} [options]
  *   `embedded` compiles sqlite3 for the embedded engine. `interop` installs Debian's dqlite tools for the
  *   interoperability tests. `faults` installs the tools for network namespaces, and `clocks` the C compiler for
  *   the clock faults. `inspection` installs the programs with which tests check packages, units and backups.
- *   `pinned` selects whether to build the pinned engine; `preferred` falls back to the distribution's library.
+ *   `pinned` builds the pinned engine.
  *   If anything is missing, `meanwhile` runs under the lock once the npm packages are installed, while the engine builds.
- * @returns {Promise<{dqlite: boolean, sqlite: boolean}>} the available engines
- * @throws {Error} if the npm packages or a required engine cannot be installed
+ * @throws {Error} if the npm packages or the pinned engine cannot be installed
  */
 export async function setUp({
   log = console.log,
@@ -59,23 +51,14 @@ export async function setUp({
   faults = false,
   clocks = false,
   inspection = false,
-  pinned = process.env['MICROCLUSTER_LIBDQLITE'] || isMacOs ? 'skipped' : 'preferred',
+  pinned = !isMacOs,
   meanwhile,
 } = {}) {
   const whatIsWanted = () =>
     whatIsMissing({ embedded, interop, faults, clocks, inspection, pinned });
   if (Object.values(await whatIsWanted()).some(Boolean)) {
-    await withLock(root, async () => install(await whatIsWanted(), pinned, log, meanwhile), log);
+    await withLock(root, async () => install(await whatIsWanted(), log, meanwhile), log);
   }
-  return { dqlite: await hasDqlite(), sqlite: await sqlite3Works(root) };
-}
-
-/** Whether a daemon of this clone finds a library for clusters. */
-export async function hasDqlite() {
-  if (isMacOs) return false;
-  const named = process.env['MICROCLUSTER_LIBDQLITE'];
-  if (named) return existsSync(named);
-  return (await isEngineInstalled(root)) || hasSystemDqlite();
 }
 
 /** Checks the npm packages, the engine, the compiled sqlite3 and each entry of {@link SYSTEM_NEEDS}. */
@@ -83,7 +66,7 @@ async function whatIsMissing({ embedded, interop, faults, clocks, inspection, pi
   const packages = !packagesAreInstalled(root);
   const sqlite3 = embedded && (packages || !(await sqlite3Works(root)));
   // Installing the npm packages empties node_modules, where the engine is.
-  const engine = pinned !== 'skipped' && (packages || !(await isEngineInstalled(root)));
+  const engine = pinned && (packages || !(await isEngineInstalled(root)));
   return {
     packages,
     sqlite3,
@@ -102,7 +85,7 @@ async function lacksAny(...programs) {
   return (await Promise.all(programs.map(hasProgram))).includes(false);
 }
 
-async function install(missing, pinned, log, meanwhile) {
+async function install(missing, log, meanwhile) {
   const step = progress(log);
   const needs = Object.keys(SYSTEM_NEEDS).filter((name) => missing[name]);
   const fromSystem = step('apt', installFromSystem(needs, log));
@@ -124,9 +107,8 @@ async function install(missing, pinned, log, meanwhile) {
   }
   if (!missing.engine) return;
   const failure = await building;
-  if (failure === undefined) await installEngine(root, { log });
-  else if (pinned === 'required') throw failure;
-  else await useSystemLibrary(failure, log);
+  if (failure !== undefined) throw failure;
+  await installEngine(root, { log });
 }
 
 /** Resolves with the error if the build fails. */
@@ -136,13 +118,6 @@ async function buildEngine(compilerInstalled, log) {
     () => undefined,
     (error) => error,
   );
-}
-
-async function useSystemLibrary(failure, log) {
-  log(`${failure.message}\nThe distribution's libdqlite is used instead.`);
-  // A build of an earlier recipe would take precedence over it.
-  await rm(engineFolderOf(root), { recursive: true, force: true });
-  if (!(await hasSystemDqlite())) await installFromSystem(['dqlite'], log);
 }
 
 /**
@@ -174,14 +149,10 @@ async function installSqlite3(log) {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const { all } = optionsOf(import.meta.filename, { all: { type: 'boolean' } });
   await runScript(async () => {
-    const engines = await setUp(
-      all && { interop: true, faults: true, clocks: true, inspection: true },
-    );
-    const isPinned = !process.env['MICROCLUSTER_LIBDQLITE'] && (await isEngineInstalled(root));
-    const library = isPinned ? 'the pinned engine' : 'not the pinned engine';
+    await setUp(all && { interop: true, faults: true, clocks: true, inspection: true });
+    const state = (isAvailable) => (isAvailable ? 'available' : 'missing');
     console.log(
-      `ready: dqlite ${engines.dqlite ? `available (${library})` : 'missing'}, ` +
-        `embedded engine ${engines.sqlite ? 'available' : 'missing'}`,
+      `ready: pinned engine ${state(!isMacOs)}, embedded engine ${state(await sqlite3Works(root))}`,
     );
   });
 }

@@ -42,7 +42,7 @@ export const ALLOWED_SKIPS = [
   },
 ];
 
-const RAN_ELSEWHERE = 'it has run in another step, on another library';
+const RAN_ELSEWHERE = 'it has run in another step';
 
 /**
  * @param {readonly {testResults: {name: string, assertionResults: {fullName: string, status: string}[]}[]}[]} reports

@@ -31,13 +31,7 @@ describe('the shards', () => {
 
     expect(filesIn(plans.flat()).toSorted()).toEqual(slow.toSorted());
     expect(plans.flat().filter(([name]) => ['quick', 'checks', 'versions'].includes(name))).toEqual(
-      [
-        ['quick'],
-        ['checks'],
-        ['versions', 'libraries'],
-        ['versions', 'newest'],
-        ['versions', 'node'],
-      ],
+      [['quick'], ['checks'], ['versions', 'newest'], ['versions', 'node']],
     );
   });
 
@@ -91,10 +85,7 @@ describe('--since', () => {
     ['test/hooks/deleted.e2e-spec.ts', []],
     ['test/faults/checkers/bank.ts', ['harness', 'database']],
     ['scripts/bench/http-load.mjs', ['harness', 'scripts']],
-    [
-      'libs/dqlite/src/client/client.ts',
-      ['contract', 'libraries', 'services', 'database', 'membership'],
-    ],
+    ['libs/dqlite/src/client/client.ts', ['contract', 'services', 'database', 'membership']],
   ])('a change to %s needs %j beside the default groups', (path, groups) => {
     expect(testsFor([path])).toEqual({ files: [], groups });
   });

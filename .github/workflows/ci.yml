@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-24.04
     # A change to the dependencies affects every group, which takes about four hours.
     timeout-minutes: 330
-    # The setup downloads the engine's source and the other builds of libdqlite from Debian 12's archive.
+    # The setup and the tests download the engine's source and their tools from Debian 12's archive.
     container: &container
       image: debian:12
       # --privileged: the tests create network namespaces and mount file systems.

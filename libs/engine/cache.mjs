@@ -12,9 +12,6 @@ const STAMP = '.recipe';
 /** The files that determine the package. Tests and design notes do not. */
 const RECIPE_FILE = /^(?:c\/|package\/|patches\/[^/]+\/|[^/]+\.mjs$)/;
 
-/** Its message says what is missing. */
-export class EngineBuildError extends Error {}
-
 /** Where the programs of a clone find the engine. */
 export function engineFolderOf(root) {
   return join(root, 'node_modules', ENGINE_PACKAGE);
@@ -36,7 +33,7 @@ export async function isEngineInstalled(root, folder = engineFolderOf(root)) {
  *
  * @param {string} root the repository
  * @param {{rebuild?: boolean, log?: (text: string) => void}} [options]
- * @throws {EngineBuildError}
+ * @throws {Error} that says what is missing
  */
 export async function cachedEngine(root, { rebuild = false, log = console.log } = {}) {
   const version = await versionOf(root);
@@ -45,7 +42,7 @@ export async function cachedEngine(root, { rebuild = false, log = console.log } 
   try {
     return await cacheEntry(await cacheFolder(root), name, build, { refresh: rebuild, log });
   } catch (cause) {
-    throw new EngineBuildError(`The pinned engine could not be built. ${cause.message}`, { cause });
+    throw new Error(`The pinned engine could not be built. ${cause.message}`, { cause });
   }
 }
 
@@ -54,7 +51,7 @@ export async function cachedEngine(root, { rebuild = false, log = console.log } 
  *
  * @param {string} root the repository
  * @param {{folder?: string, rebuild?: boolean, log?: (text: string) => void}} [options]
- * @throws {EngineBuildError}
+ * @throws {Error} that says what is missing
  */
 export async function installEngine(
   root,

@@ -1,6 +1,6 @@
 /** The recipe with real downloads from the machine's Debian archive, and a real compiler. */
 import { existsSync } from 'node:fs';
-import { cp, readFile } from 'node:fs/promises';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findLibrary } from '@microcluster/dqlite';
 import { describe, expect, it } from 'vitest';
@@ -10,7 +10,6 @@ import { runOrThrow } from './support/run.mjs';
 import { cachedEngine, engineFolderOf, isEngineInstalled } from './cache.mjs';
 import { unprivilegedClone } from './clone.fixture.js';
 import { findDependencies } from './dependencies.mjs';
-import { LIBDQLITE, obtainSource, ORIGINS, SQLITE } from './source.mjs';
 
 const DOWNLOAD_TIMEOUT_MS = 180_000;
 const INSTALL = [
@@ -18,32 +17,17 @@ const INSTALL = [
   '--eval',
   "import { installEngine } from './libs/engine/cache.mjs'; await installEngine(process.cwd());",
 ];
+const SET_UP = [
+  '--input-type=module',
+  '--eval',
+  "import { setUp } from './scripts/setup.mjs'; await setUp({ embedded: false, interop: false });",
+];
 
 const isDebian = await debianArchive().then(Boolean, () => false);
-const profileOf = (file: string) => findLibrary({ MICROCLUSTER_LIBDQLITE: file }).profile;
+/** Throws unless the file is a pinned engine. */
+const load = (file: string) => findLibrary({ MICROCLUSTER_LIBDQLITE: file });
 
 describe.runIf(isDebian)('on Debian', () => {
-  it.each([
-    { ...LIBDQLITE, version: '1.18.0', content: '/src/raft/election.c' },
-    { ...SQLITE, version: '3.50.0', content: '/src/parse.y' },
-  ])(
-    'uses the signed source of a later $name when the pinned one has left the archive',
-    async (pinned) => {
-      const { 'its permanent address': _, ...origins } = ORIGINS;
-      const release = { ...pinned, sha256: 'unknown' };
-
-      const source = await obtainSource(await temporaryFolder(), {
-        release,
-        origins,
-        localFile: '',
-      });
-
-      expect(source.origin).toBe('a later release in the Debian archive');
-      expect(source.version).not.toBe(pinned.version);
-      expect(await runOrThrow('tar', ['-tf', source.file])).toContain(pinned.content);
-    },
-  );
-
   it('recovers from a killed build, and builds once for two processes, without root or a home', async () => {
     const { folder, start } = await unprivilegedClone();
     const killed = start(INSTALL);
@@ -60,7 +44,7 @@ describe.runIf(isDebian)('on Debian', () => {
       'compiling libdqlite',
     ]);
     expect(await isEngineInstalled(folder)).toBe(true);
-    expect(profileOf(join(engineFolderOf(folder), 'lib/libdqlite.so.0')).isPinned).toBe(true);
+    expect(() => load(join(engineFolderOf(folder), 'lib/libdqlite.so.0'))).not.toThrow();
   });
 
   it("builds the package's source with the commands in its README", async () => {
@@ -75,14 +59,22 @@ describe.runIf(isDebian)('on Debian', () => {
     const built = await runOrThrow('sh', ['-c', 'ls dqlite-*/libdqlite.so.0'], { cwd: folder });
     // The engine's own libuv, liblz4 and SQLite may be the only ones on the machine.
     await cp(join(folder, built.trim()), join(folder, 'lib/rebuilt.so'));
-    expect(profileOf(join(folder, 'lib/rebuilt.so')).isPinned).toBe(true);
+    expect(() => load(join(folder, 'lib/rebuilt.so'))).not.toThrow();
   });
 });
 
-it('says what to install when there is no compiler', async () => {
+it.each([
+  ['npm run engine', ['scripts/engine.mjs']],
+  ['the setup', SET_UP],
+])('%s fails without a compiler, and says what to install', async (_, args) => {
   const { folder, start } = await unprivilegedClone();
+  // Without dependencies, the setup has only the engine to build.
+  await mkdir(join(folder, 'node_modules'));
+  for (const lockfile of ['package-lock.json', 'node_modules/.package-lock.json']) {
+    await writeFile(join(folder, lockfile), JSON.stringify({ packages: {} }));
+  }
 
-  const { code, output } = await start(['scripts/engine.mjs'], { PATH: folder }).ended;
+  const { code, output } = await start(args, { PATH: folder }).ended;
 
   expect(code).toBe(1);
   expect(output).toContain('Cannot find cc, make and xz. Install a C compiler');

@@ -7,7 +7,7 @@ import { runOrThrow } from './support/run.mjs';
 import { findSystemLibraries, missingTools, withSqlite } from './dependencies.mjs';
 import { applyPatches } from './apply-patches.mjs';
 import { SERIES } from './series.mjs';
-import { LIBDQLITE, obtainSource, SQLITE, unpack } from './source.mjs';
+import { obtainSource, SQLITE, unpack } from './source.mjs';
 import { cachedSqlite } from './sqlite.mjs';
 
 export const RECIPE_FOLDER = dirname(fileURLToPath(import.meta.url));
@@ -33,7 +33,7 @@ export async function buildEnginePackage({ scratch, target, version, rebuild, lo
   const compileObjects = async (sqlite) => {
     const system = await findSystemLibraries(scratch);
     log(`compiling libdqlite ${source.version} from ${source.origin} (once)`);
-    await prepareTree(source, tree, sqlite.version);
+    await prepareTree(source, tree);
     for (const folder of ['lib', 'licenses', 'source']) {
       await mkdir(join(target, folder), { recursive: true });
     }
@@ -64,28 +64,19 @@ export async function buildEnginePackage({ scratch, target, version, rebuild, lo
     const text = await readFile(join(RECIPE_FOLDER, 'package', file), 'utf8');
     await writeFile(join(target, file), text.replaceAll('VERSION', source.version));
   }
-  const bundles = { libdqlite: source.version, sqlite: sqlite.version };
+  const bundles = { libdqlite: source.version, sqlite: SQLITE.version };
   await writeFile(join(target, 'package.json'), manifest(version, bundles));
 }
-
-/** @type {(bundles: {libdqlite: string, sqlite: string}) => boolean} */
-export const arePinned = ({ libdqlite, sqlite }) =>
-  libdqlite === LIBDQLITE.version && sqlite === SQLITE.version;
 
 /**
  * Unpacks and patches the source. The tree can then be built without this repository.
  *
  * @param {import('./source.mjs').Source} source
  * @param {string} tree
- * @param {string} [sqlite] the version that the tree will be linked to
  */
-export async function prepareTree(source, tree, sqlite = SQLITE.version) {
+export async function prepareTree(source, tree) {
   await unpack(source, tree);
   await applyPatches(tree, SERIES);
-  if (!arePinned({ libdqlite: source.version, sqlite })) {
-    const note = `/* Only libdqlite ${LIBDQLITE.version} with SQLite ${SQLITE.version} is tested. See identity.c. */\n`;
-    await writeFile(join(tree, 'microcluster', 'untested.h'), note);
-  }
 }
 
 function manifest(version, bundles) {

@@ -45,17 +45,3 @@ it('has patches from which git am creates the source that is built', async () =>
   expect(subjects).toEqual(['Release', ...SERIES.map(({ title }) => title)]);
   expect(await compare('-x', 'microcluster', cwd, join(folder, 'built'))).toEqual(SAME);
 });
-
-it('marks only a build from a later release as untested', async () => {
-  const source = await obtainSource(await temporaryFolder());
-  const isUntested = async (version, sqlite) => {
-    const cwd = await temporaryFolder();
-    await prepareTree({ ...source, version }, cwd, sqlite);
-    const code = await runOrThrow('cc', ['-E', 'microcluster/identity.c'], { cwd });
-    return code.includes('microcluster_engine_is_untested');
-  };
-
-  expect(await isUntested(source.version)).toBe(false);
-  expect(await isUntested('1.18.99')).toBe(true);
-  expect(await isUntested(source.version, '3.99.0')).toBe(true);
-});

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { debianArchive, downloadWithApt, PrivateApt } from './support/apt.mjs';
+import { debianArchive, downloadWithApt } from './support/apt.mjs';
 import { download } from './support/download.mjs';
 import { runOrThrow } from './support/run.mjs';
 
@@ -10,7 +10,6 @@ import { runOrThrow } from './support/run.mjs';
  * @typedef {object} Release
  * @property {string} name Debian's source package
  * @property {string} version
- * @property {string} series the prefix of the versions that may replace this one
  * @property {string} file the name of the tarball in Debian's archive
  * @property {string} url a permanent address of the same tarball
  * @property {string} sha256
@@ -22,7 +21,6 @@ import { runOrThrow } from './support/run.mjs';
 export const LIBDQLITE = {
   name: 'dqlite',
   version: '1.18.7',
-  series: '1.18.',
   file: 'dqlite_1.18.7.orig.tar.gz',
   url: 'https://github.com/canonical/dqlite/archive/refs/tags/v1.18.7.tar.gz',
   sha256: 'cf244ef937d419edd93aed3960d8222b38f09af82acca78fde586c3d04c35a52',
@@ -37,18 +35,16 @@ export const LIBDQLITE = {
 export const SQLITE = {
   name: 'sqlite3',
   version: '3.53.4',
-  series: '3.',
   file: 'sqlite3_3.53.4.orig.tar.xz',
   url: 'https://snapshot.debian.org/file/de280fe9be54a8b703352cfe890b06f4db8013f2',
   sha256: '05366adc8ee80c6b1faa71285b49d133c2121238ca58934b077fdeb95934abd4',
   variable: 'MICROCLUSTER_SQLITE_SOURCE',
 };
 
-/** Where to look, in this order. The last origin is for the time when the pinned release has left Debian. */
-export const ORIGINS = {
+/** Where to look, in this order. Debian's archive drops a release when it gets a later one. */
+const ORIGINS = {
   'the Debian archive': fromDebianPool,
   'its permanent address': fromPermanentAddress,
-  'a later release in the Debian archive': fromSignedDebianSource,
 };
 
 /**
@@ -105,33 +101,6 @@ async function fromPermanentAddress(folder, release) {
   const target = join(folder, release.file);
   await download(release.url, target);
   return verified(target, release);
-}
-
-/** The hash of a later release is unknown here, so apt verifies it against the signature of the archive. */
-async function fromSignedDebianSource(folder, release) {
-  const failures = [];
-  for (const suite of ['unstable', 'testing', 'stable']) {
-    try {
-      const apt = await PrivateApt.open(join(folder, suite), { type: 'deb-src', suite });
-      const offered = await apt.sourceVersions(release.name);
-      const found = offered.findLast((version) => canReplace(version, release));
-      if (found === undefined) throw new Error(`it has version ${offered.join(', ') || 'none'}`);
-      return { file: await apt.upstreamTarball(release.name, found), version: found.split('-')[0] };
-    } catch (error) {
-      failures.push(`${suite}: ${error.message}`);
-    }
-  }
-  throw new Error(failures.join('; '));
-}
-
-/**
- * Whether a Debian version such as `1.18.9-1` is the release, or a later one of its series.
- *
- * @type {(debianVersion: string, release: Release) => boolean}
- */
-export function canReplace(debianVersion, { series, version }) {
-  const [, offered = ''] = /^([\d.]+)-/.exec(debianVersion) ?? [];
-  return offered.startsWith(series) && offered.localeCompare(version, 'en', { numeric: true }) >= 0;
 }
 
 async function verified(file, { version, sha256 }) {

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from './support/folder.fixture.js';
-import { canReplace, LIBDQLITE, obtainSource, SQLITE } from './source.mjs';
+import { LIBDQLITE, obtainSource } from './source.mjs';
 
 const CONTENT = 'the tarball';
 const release = { ...LIBDQLITE, sha256: createHash('sha256').update(CONTENT).digest('hex') };
@@ -45,23 +45,4 @@ it('reports the failure of each origin, and how to supply the source', async () 
   await expect(
     obtainSource(await temporaryFolder(), { release, origins, localFile: '' }),
   ).rejects.toThrow(/- first: not found\n- second: timed out\n.*set MICROCLUSTER_ENGINE_SOURCE/);
-});
-
-it.each([
-  ['1.18.7-1', true],
-  ['1.18.10-2+b1', true],
-  ['1.18.6-1', false],
-  ['1.19.7-1', false],
-  ['1.18.8~rc1-1', false],
-])('accepts Debian version %s in place of 1.18.7: %s', (version, isAccepted) => {
-  expect(canReplace(version, LIBDQLITE)).toBe(isAccepted);
-});
-
-it.each([
-  ['3.53.4-2', true],
-  ['3.100.0-1', true],
-  ['3.46.1-7+deb13u2', false],
-  ['4.0.0-1', false],
-])('accepts Debian version %s in place of SQLite 3.53.4: %s', (version, isAccepted) => {
-  expect(canReplace(version, SQLITE)).toBe(isAccepted);
 });

@@ -8,7 +8,7 @@ import { applyPatches } from './apply-patches.mjs';
 import { SQLITE_SERIES } from './series.mjs';
 import { obtainSource, SQLITE, unpack } from './source.mjs';
 
-/** @typedef {{folder: string, version: string}} Sqlite */
+/** @typedef {{folder: string}} Sqlite */
 
 /** Under SQLite's usual name, the loader would reuse the system's library in a process that has already loaded it. */
 export const SQLITE_SONAME = 'libsqlite3-pinned.so.0';
@@ -66,9 +66,8 @@ export async function cachedSqlite({ rebuild = false, log = console.log, meanwhi
     .digest('hex');
   const cache = await cacheFolder(join(import.meta.dirname, '../..'));
   const fill = (folders) => build({ ...folders, log, meanwhile });
-  const name = `sqlite-${key.slice(0, 16)}`;
-  const folder = await cacheEntry(cache, name, fill, { refresh: rebuild, log });
-  return { folder, version: await readFile(join(folder, 'version'), 'utf8') };
+  const name = `sqlite-${SQLITE.version}-${key.slice(0, 16)}`;
+  return { folder: await cacheEntry(cache, name, fill, { refresh: rebuild, log }) };
 }
 
 /**
@@ -92,9 +91,8 @@ async function build({ scratch, target, log, meanwhile }) {
   await writeFile(join(cwd, 'connection.c'), CONFIGURE_CONNECTION);
   for (const name of ['sqlite3.h', 'LICENSE.md'])
     await copyFile(join(cwd, name), join(target, name));
-  await writeFile(join(target, 'version'), source.version);
   const compiling = runOrThrow('cc', [...COMPILE, '-o', join(target, SQLITE_SONAME)], { cwd });
-  await Promise.allSettled([compiling, meanwhile?.({ folder: target, version: source.version })]);
+  await Promise.allSettled([compiling, meanwhile?.({ folder: target })]);
   await compiling;
   await symlink(SQLITE_SONAME, join(target, 'libsqlite3.so'));
 }

@@ -23,7 +23,7 @@ async function connect(host) {
   return client;
 }
 
-describe.skipIf(process.env['MICROCLUSTER_LIBDQLITE'])("the engine's SQLite", () => {
+describe("the engine's SQLite", () => {
   it("serves nodes and backup files, even in a process that has loaded the system's", async () => {
     const manifest = await readFile(join(engineFolderOf(root), 'package.json'), 'utf8');
     const expected = [[JSON.parse(manifest).bundles.sqlite]];

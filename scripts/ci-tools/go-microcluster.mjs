@@ -1,11 +1,11 @@
 /** Builds the example programs of Go Microcluster, which the tests run as members of a mixed cluster. */
-import { cp, mkdir, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cachedEngine } from '../../libs/engine/cache.mjs';
-import { cachedSqlite, SQLITE_SONAME } from '../../libs/engine/sqlite.mjs';
+import { LIBDQLITE } from '../../libs/engine/source.mjs';
 import { root } from '../setup.mjs';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { fromConda } from './sources.mjs';
+import { upstreamLibrary } from './unpatched-libdqlite.mjs';
 
 const MODULE = 'github.com/canonical/microcluster/v3';
 const VERSION = '3.1.3';
@@ -18,20 +18,19 @@ const GO = fromConda('1.26.3', [], ['go']);
 
 /** @type {import('./sources.mjs').Tool} */
 export const goMicrocluster = {
-  version: VERSION,
+  // The version names the cache entry, which contains the library.
+  version: `${VERSION}-upstream-libdqlite-${LIBDQLITE.version}`,
   programs: PROGRAMS,
   async install(_name, { target, shared }) {
     const work = join(shared, 'go-build');
     await mkdir(work);
     await GO.install('go-nocgo', { target: work, shared });
 
-    // Debian 12's libdqlite is too old, so the programs get a copy of the pinned engine.
-    const [engine, sqlite] = [await cachedEngine(root), await cachedSqlite()];
-    await cp(join(engine, 'lib'), join(target, 'lib'), { recursive: true });
-    await symlink('libdqlite.so.0', join(target, 'lib/libdqlite.so'));
-    await symlink(SQLITE_SONAME, join(target, 'lib/libsqlite3.so'));
-    await runOrThrow('sh', ['-c', 'tar -xf "$0"/source/*.tar.gz --strip-components=1', engine], {
-      cwd: work,
+    // Go members run an unpatched libdqlite. Debian 12's is too old for this version.
+    const library = await upstreamLibrary(root);
+    await cp(join(library, 'lib'), join(target, 'lib'), {
+      recursive: true,
+      verbatimSymlinks: true,
     });
 
     const requirements = `require ${MODULE} v${VERSION}\nrequire ${LXD}\n`;
@@ -51,7 +50,7 @@ export const goMicrocluster = {
         GOTOOLCHAIN: `go${TOOLCHAIN}`,
         CC: 'cc',
         CGO_ENABLED: '1',
-        CGO_CFLAGS: `"-I${join(work, 'include')}" "-I${sqlite.folder}"`,
+        CGO_CFLAGS: `"-I${join(library, 'include')}"`,
         CGO_LDFLAGS: `"-L${join(target, 'lib')}"`,
         CGO_LDFLAGS_ALLOW: '-Wl,-z,now',
       },

@@ -47,7 +47,7 @@ export async function removeTarballs(folder, keptNames = []) {
  * @param {{hasEngine: boolean}} options
  */
 export async function packClone(target, { hasEngine }) {
-  await setUp({ embedded: false, interop: false, pinned: hasEngine ? 'required' : 'skipped' });
+  await setUp({ embedded: false, interop: false, pinned: hasEngine });
   await build();
   // `prepare.mjs` may have put the engine here, but @microcluster/dqlite must be platform-independent.
   await rm(gitEngineFolderOf(root), { recursive: true, force: true });

@@ -8,15 +8,6 @@
 
 /** @type {Readonly<Record<string, Need>>} */
 export const SYSTEM_NEEDS = {
-  dqlite: {
-    packages: ['libdqlite0'],
-    explain: (obstacle) =>
-      `libdqlite is not installed (${obstacle}).\n` +
-      'To form clusters, build the pinned engine: see docs/reference/engine.md.\n' +
-      'For development only, because other builds can lose data:\n' +
-      '  Debian, Ubuntu:  sudo apt-get install libdqlite0\n' +
-      '  elsewhere:       build libdqlite or libcowsql, and set MICROCLUSTER_LIBDQLITE to its .so file',
-  },
   interop: {
     packages: ['go-dqlite'],
     explain: (obstacle) =>

@@ -1,29 +1,5 @@
-/** Detects missing system packages, and installs them with apt if that needs no password. */
-import { existsSync, readdirSync } from 'node:fs';
+/** Installs system packages with apt, if that needs no password. */
 import { hasProgram, run, tail } from '../../libs/engine/support/run.mjs';
-
-const LIBRARY_FOLDERS = [
-  '/usr/lib/x86_64-linux-gnu',
-  '/usr/lib/aarch64-linux-gnu',
-  '/usr/lib',
-  '/usr/lib64',
-  '/usr/local/lib',
-  '/lib/x86_64-linux-gnu',
-  '/lib/aarch64-linux-gnu',
-];
-const isLibrary = (file) => /^lib(dqlite|cowsql)\.so\.\d+/.test(file);
-
-/** Whether the system has libdqlite, or its fork libcowsql. */
-export async function hasSystemDqlite() {
-  if (LIBRARY_FOLDERS.some((folder) => existsSync(folder) && readdirSync(folder).some(isLibrary))) {
-    return true;
-  }
-  for (const ldconfig of ['ldconfig', '/sbin/ldconfig']) {
-    const { code, output } = await run(ldconfig, ['-p']);
-    if (code === 0) return /lib(dqlite|cowsql)\.so\.\d+/.test(output);
-  }
-  return false;
-}
 
 let updated = false;
 

@@ -319,10 +319,11 @@ export const GROUPS = {
     tools: ['npm-11', 'npm-12', 'pnpm', 'verdaccio'],
   },
   interop: {
-    about: 'Clusters with Go members',
+    about: 'Clusters with Go members, and the client under an unpatched leader',
     minutes: 2,
     files: ['test/interop/'],
     covers: [
+      'libs/dqlite/src/client/connection/',
       'libs/dqlite/src/transport/',
       'libs/dqlite/src/wire/',
       ...nest('core-api/cluster/', 'protocol/'),
@@ -335,12 +336,6 @@ export const GROUPS = {
     files: ['scripts/', 'test/scripts/'],
     covers: ['.ci/', '.github/', /\.fixture\.ts$/],
     tools: ['actionlint'],
-  },
-  libraries: {
-    about: "The database's tests on Debian's builds of libdqlite",
-    minutes: 5,
-    files: [],
-    covers: ['libs/dqlite/', 'scripts/on-library.mjs'],
   },
   newest: {
     about: 'The unit tests and the tour on the newest dependencies',
@@ -357,13 +352,13 @@ export const GROUPS = {
 };
 
 /**
- * Each shard takes less than an hour. A shard fails if it skips a test in all of its steps, so `libraries` and `newest`
- * stay with the groups whose tests they repeat.
+ * Each shard takes less than an hour. A shard fails if it skips a test in all of its steps, so `newest` stays with the
+ * groups whose tests it repeats.
  *
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 export const SHARDS = {
-  base: ['quick', 'core', 'contract', 'database', 'harness', 'libraries', 'newest'],
+  base: ['quick', 'core', 'contract', 'database', 'harness', 'newest'],
   storage: ['engine', 'limits', 'ported', 'years', 'interop'],
   cluster: ['membership', 'upgrades', 'operations'],
   features: ['http', 'services', 'console', 'guides', 'site'],

@@ -2,11 +2,14 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { expect } from 'vitest';
 import { ciTool } from '../support/ci-tool.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
+import { mappedLibraries } from '../support/mapped-libraries.js';
 import { ProcessGroups } from '../support/process-group.js';
 
 /** `GO_MICROCLUSTER` names a folder with another build. */
@@ -29,7 +32,7 @@ export class GoDaemon {
 
   constructor(readonly member: Daemon) {}
 
-  /** Starts it and waits until it is ready. */
+  /** Starts it and waits until it is ready. Rejects if it runs a library with our patches. */
   async start(): Promise<void> {
     const { name, stateDir, logFile } = this.member;
     const log = openSync(logFile, 'a');
@@ -44,6 +47,7 @@ export class GoDaemon {
       const { status, error } = await this.member.request('GET', '/core/1.0/ready');
       if (status !== 200) throw new Error(`${error}\n${await this.member.log()}`);
     });
+    await requireUnpatched(Number(child.pid));
   }
 
   /** Stops the daemon with SIGTERM, as systemd does. */
@@ -58,6 +62,15 @@ export class GoDaemon {
   /** Kills the daemon and its children. */
   destroy(): Promise<void> {
     return this.#groups.destroy();
+  }
+}
+
+/** Users of Go Microcluster have neither our libdqlite nor our SQLite, and both have symbols with our prefix. */
+async function requireUnpatched(pid: number): Promise<void> {
+  const files = await mappedLibraries(pid);
+  expect(files).toContainEqual(expect.stringContaining('/libdqlite.so'));
+  for (const file of files) {
+    expect((await readFile(file)).includes('microcluster_'), `${file} is patched`).toBe(false);
   }
 }
 

@@ -1,19 +1,14 @@
-/** A libdqlite build other than the pinned engine, for `MICROCLUSTER_LIBDQLITE`. */
-import { execFile } from 'node:child_process';
+/** A libdqlite build other than the pinned engine, on which a member of an earlier release can run. */
 import { readFile } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { debian12Library } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
 import { REPOSITORY } from './programs.js';
 
-const DOWNLOAD_TIMEOUT_MS = 300_000;
-
-/** The other libraries come from the machine's Debian archive. */
+/** The library comes from the machine's Debian archive. */
 export const isDebian = /^ID="?debian"?$/m.test(
   await readFile('/etc/os-release', 'utf8').catch(() => ''),
 );
 
 /** The path of Debian 12's libdqlite 1.11, which is downloaded on first use. */
-export async function debian12LibraryFile(): Promise<string> {
-  const args = ['scripts/on-library.mjs', '1.11', 'printenv', 'MICROCLUSTER_LIBDQLITE'];
-  const options = { cwd: REPOSITORY, timeout: DOWNLOAD_TIMEOUT_MS };
-  return (await promisify(execFile)(process.execPath, args, options)).stdout.trim();
+export function debian12LibraryFile(): Promise<string> {
+  return debian12Library(REPOSITORY);
 }

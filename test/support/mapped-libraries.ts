@@ -7,10 +7,17 @@ const LIBRARY = /\/.*\/lib(?:dqlite|cowsql|raft|uv|lz4|sqlite3|sqlite3-pinned)\.
 export async function databaseLibraries(daemonPid: number): Promise<string[]> {
   const files = new Set<string>();
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    // A process may end at any moment.
-    const read = (name: string) => readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
-    if (!(await read('status')).includes(`\nPPid:\t${daemonPid}\n`)) continue;
-    for (const file of (await read('maps')).match(LIBRARY) ?? []) files.add(file);
+    if (!(await read(pid, 'status')).includes(`\nPPid:\t${daemonPid}\n`)) continue;
+    for (const file of await mappedLibraries(Number(pid))) files.add(file);
   }
   return [...files].toSorted();
 }
+
+/** The sorted paths of libdqlite and its dependencies that a process has mapped itself. */
+export async function mappedLibraries(pid: number): Promise<string[]> {
+  return [...new Set((await read(String(pid), 'maps')).match(LIBRARY))].toSorted();
+}
+
+/** A process may end at any moment. */
+const read = (pid: string, name: string) =>
+  readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');

@@ -103,7 +103,7 @@ describe('our packages', () => {
     await create(project, { ...fromTarballs(LIBRARIES), log: (line) => lines.push(line) });
 
     expect(Object.keys(specifiersIn(project)).sort()).toEqual(LIBRARIES);
-    expect(lines.at(-1)).toMatch(/^Warning: .* needs the distribution's libdqlite/);
+    expect(lines.at(-1)).toMatch(/^Warning: .* cannot form a cluster/);
   });
 });
 

@@ -85,7 +85,7 @@ async function vendor(
   }
   if (!engines.includes(`@microcluster/engine-linux-${process.arch}`)) {
     log(
-      `Warning: The project has no engine for Linux on ${process.arch}. There it needs the distribution's libdqlite, ` +
+      `Warning: The project has no engine for Linux on ${process.arch}. There it cannot form a cluster, ` +
         'and cannot be bundled or built as an image. To add an engine, run "npm run pack -- DIR" in a clone on Linux, ' +
         'copy the engine from DIR to vendor, and run "npm install --save-optional ./vendor/microcluster-engine-*.tgz".',
     );

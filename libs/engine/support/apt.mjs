@@ -50,11 +50,11 @@ export class PrivateApt {
    * Fetches the package lists into `folder`.
    *
    * @param {string} folder
-   * @param {{type: 'deb' | 'deb-src', suite: string}} [debian] one suite of the machine's Debian archive.
+   * @param {string} [suite] one suite of the machine's Debian archive.
    *   Default: the sources that the machine is configured with
    * @returns {Promise<PrivateApt>}
    */
-  static async open(folder, debian) {
+  static async open(folder, suite) {
     await mkdir(join(folder, 'lists', 'partial'), { recursive: true });
     await mkdir(join(folder, 'cache'), { recursive: true });
     const settings = [
@@ -63,10 +63,10 @@ export class PrivateApt {
       'Acquire::Languages=none',
       'Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false',
     ];
-    if (debian !== undefined) {
+    if (suite !== undefined) {
       const list = join(folder, 'sources.list');
       const key = existsSync(KEYRING) ? `[signed-by=${KEYRING}] ` : '';
-      await writeFile(list, `${debian.type} ${key}${await debianArchive()} ${debian.suite} main\n`);
+      await writeFile(list, `deb ${key}${await debianArchive()} ${suite} main\n`);
       settings.push(`Dir::Etc::SourceList=${list}`, 'Dir::Etc::SourceParts=/dev/null');
     }
     const config = join(folder, 'apt.conf');
@@ -80,7 +80,7 @@ export class PrivateApt {
       ...settings.flatMap((setting) => ['-o', setting]),
     ];
     // An unrelated source of the machine may be unreachable. A download then reports what is missing.
-    await (debian === undefined ? run : runOrThrow)('apt-get', [...apt.#options, 'update']);
+    await (suite === undefined ? run : runOrThrow)('apt-get', [...apt.#options, 'update']);
     return apt;
   }
 
@@ -98,24 +98,10 @@ export class PrivateApt {
     await this.#extract(target);
   }
 
-  /** The Debian versions of a source package. */
-  async sourceVersions(name) {
-    const records = await this.#run('apt-cache', ['showsrc', '--only-source', name]);
-    return Array.from(records.matchAll(/^Version: (\S+)$/gm), ([, version]) => version);
-  }
-
-  /** Downloads a source package and returns the path of its upstream tarball. */
-  async upstreamTarball(name, version) {
-    const wanted = `${name}=${version}`;
-    await this.#run('apt-get', ['source', '--download-only', '--only-source', wanted]);
-    const [tarball] = await this.#files(/\.orig\.tar\.(?:gz|xz)$/);
-    if (tarball === undefined) throw new Error(`${wanted} has no upstream tarball`);
-    return tarball;
-  }
-
   async #extract(target) {
     await mkdir(target, { recursive: true });
-    for (const file of await this.#files(/\.deb$/)) {
+    for (const name of (await readdir(this.#folder)).filter((each) => each.endsWith('.deb'))) {
+      const file = join(this.#folder, name);
       await runOrThrow('dpkg-deb', ['--extract', file, target]);
       await rm(file);
     }
@@ -123,10 +109,5 @@ export class PrivateApt {
 
   #run(command, args) {
     return runOrThrow(command, [...this.#options, ...args], { cwd: this.#folder });
-  }
-
-  async #files(pattern) {
-    const names = await readdir(this.#folder);
-    return names.filter((name) => pattern.test(name)).map((name) => join(this.#folder, name));
   }
 }

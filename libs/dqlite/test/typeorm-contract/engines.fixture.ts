@@ -92,7 +92,6 @@ class TestDatabases {
       ...(poolSize !== undefined && { poolSize }),
       ...(deadlineMs !== undefined && { deadlineMs }),
     });
-    // Only the pinned engine shares commits, so the runs on other libraries cover separate commits.
     const dataSource = new DqliteDataSource({
       synchronize: true,
       sharedCommit: true,
