@@ -62,7 +62,6 @@ export class DqliteConnection {
   #preparedStatements = PREPARED_STATEMENTS;
   #session: SqlSession | undefined;
   #isAbandoned = false;
-  #hasPinnedEngine = false;
   #isLocal = false;
   #clientId = 0n;
   #hasPriority = false;
@@ -175,7 +174,7 @@ export class DqliteConnection {
 
   /** @internal Whether the server is the pinned build of libdqlite; false before {@link identifyEngine}. */
   get hasPinnedEngine(): boolean {
-    return this.#hasPinnedEngine;
+    return this.#session?.server.isPinned === true;
   }
 
   /**
@@ -190,8 +189,8 @@ export class DqliteConnection {
     maxRetainedPages?: number,
   ): Promise<void> {
     const deadline = new Deadline(options);
-    this.#hasPinnedEngine = await this.session.enableExtensions(deadline, maxRetainedPages);
-    if (!this.#hasPinnedEngine || clientId === undefined) return;
+    await this.session.enableExtensions(deadline, maxRetainedPages);
+    if (!this.hasPinnedEngine || clientId === undefined) return;
     await this.#node.register(options, clientId);
     this.#clientId = clientId;
     this.#hasPriority = false;
@@ -242,7 +241,7 @@ export class DqliteConnection {
 
   /** @internal Opens the node's own copy of a database, read-only. The node must report positions. */
   openLocal(database: string, options: WaitOptions): Promise<void> {
-    this.#isLocal = this.#hasPinnedEngine = true;
+    this.#isLocal = true;
     return this.open(database, options);
   }
 
@@ -332,6 +331,8 @@ export class DqliteConnection {
     const deadline = new Deadline(options);
     await requestOne(this.#channel, 'database', frame, 'none', deadline);
     const session = new SqlSession(this.#channel, this.#schema, this.#preparedStatements);
+    // Only the pinned engine reports positions, which a local connection requires.
+    session.server.isPinned = this.#isLocal;
     await session.warmUp(deadline);
     this.#session = session;
   }

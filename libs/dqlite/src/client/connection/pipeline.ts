@@ -12,6 +12,8 @@ import { isStatementMissing } from './statement-runner.js';
 /** A statement and its encoded request. */
 export interface EncodedStep extends Step {
   readonly frame: Buffer;
+  /** See `Capabilities.needsRefresh`. */
+  readonly needsRefresh?: boolean;
 }
 
 /** The outcome of one caller's statements. It is final only after COMMIT. */
@@ -79,7 +81,7 @@ export class Pipeline {
   add(steps: readonly EncodedStep[]): Outcome {
     const outcome: Outcome = { results: [], error: undefined, ms: 0 };
     const counter = new RowCounter();
-    if (steps.some(({ statement }) => statement.followsSchema)) this.#require(REFRESH_SCHEMA);
+    if (steps.some(({ needsRefresh }) => needsRefresh)) this.#require(REFRESH_SCHEMA);
     for (const step of steps) {
       if (step.statement.writes && this.#needsGuard) this.guard();
       this.#push(step.frame, ({ response, ms }) => {

@@ -3,6 +3,7 @@ import { toError } from '../../errors/index.js';
 import { Deadline } from '../deadline.js';
 import { classify } from '../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
+import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { encodeCommand, type EncodedStep, type Outcome, Pipeline } from './pipeline.js';
 import {
@@ -24,6 +25,7 @@ export class SequenceRunner {
 
   constructor(
     private readonly channel: Channel,
+    private readonly server: Capabilities,
     private readonly frames: StatementFrames,
     private readonly runner: StatementRunner,
     private readonly transaction: TransactionState,
@@ -35,7 +37,7 @@ export class SequenceRunner {
     const isReady = steps.every(
       ({ statement, parameters }) =>
         this.frames.accepts(statement, parameters) &&
-        (!statement.returning || this.runner.isReturningConfirmed),
+        (!statement.returning || this.server.isReturningConfirmed),
     );
     return isReady ? this.#encode(steps) : undefined;
   }
@@ -57,7 +59,7 @@ export class SequenceRunner {
   async requireReturning(steps: readonly EncodedStep[], deadline: Deadline): Promise<void> {
     const step = steps.find(({ statement }) => statement.returning);
     if (step === undefined) return;
-    await this.runner.requireReturning(deadline).catch((error: unknown) => {
+    await this.server.requireReturning(deadline).catch((error: unknown) => {
       throw atStatement(error, step.index);
     });
   }
@@ -81,7 +83,8 @@ export class SequenceRunner {
   #encode(steps: Sequence): EncodedStep[] {
     return steps.map((step) => {
       try {
-        return { ...step, frame: this.frames.encode(step.statement, step.parameters) };
+        const frame = this.frames.encode(step.statement, step.parameters);
+        return { ...step, frame, needsRefresh: this.server.needsRefresh(step.statement) };
       } catch (error) {
         throw atStatement(error, step.index);
       }

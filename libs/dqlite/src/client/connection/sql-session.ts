@@ -7,6 +7,7 @@ import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
 import { BriefTransactions } from './brief-transaction.js';
+import { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import type { QueryResult } from './exchanges.js';
 import { FastPath } from './fast-path.js';
@@ -49,6 +50,7 @@ const LAST_CHANGE = classify('SELECT last_insert_rowid(), changes()');
 
 export class SqlSession {
   readonly fastPath: FastPath;
+  readonly server: Capabilities;
   readonly #channel: Channel;
   readonly #frames: StatementFrames;
   readonly #transaction = new TransactionState();
@@ -62,10 +64,12 @@ export class SqlSession {
 
   constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
     this.#channel = channel;
-    this.#frames = new StatementFrames(channel, schema, preparedStatements);
+    this.server = new Capabilities(channel);
+    this.#frames = new StatementFrames(channel, this.server, schema, preparedStatements);
     this.#queue = new WriteQueue(channel);
     this.#runner = new StatementRunner(
       channel,
+      this.server,
       this.#frames,
       schema,
       this.#transaction,
@@ -75,6 +79,7 @@ export class SqlSession {
     this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
     this.#sequences = new SequenceRunner(
       channel,
+      this.server,
       this.#frames,
       this.#runner,
       this.#transaction,
@@ -151,15 +156,15 @@ export class SqlSession {
     this.#runner.clearTaint();
   }
 
-  /** @returns whether the server is the pinned engine */
-  async enableExtensions(deadline: Deadline, maxRetainedPages?: number): Promise<boolean> {
+  /** Finds out whether the server is the pinned engine, which alone has the extensions. */
+  async enableExtensions(deadline: Deadline, maxRetainedPages?: number): Promise<void> {
     this.#queue.isEnabled = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows.length > 0;
+    this.server.isPinned = this.#queue.isEnabled;
     if (this.#queue.isEnabled && maxRetainedPages !== undefined) {
       const pragma = classify(`PRAGMA microcluster_max_retained_pages=${maxRetainedPages}`);
       await this.#runner.command(pragma, [], deadline);
       this.#runner.clearTaint();
     }
-    return this.#queue.isEnabled;
   }
 
   exec(
@@ -301,7 +306,7 @@ export class SqlSession {
     }
     await this.#lock.acquire(deadline);
     let holdsLock = true;
-    const releaseSchema = holdSchema(this.#channel, this.#transaction, statement);
+    const releaseSchema = holdSchema(this.#channel, this.server, this.#transaction, statement);
     const release = async (): Promise<void> => {
       if (releaseSchema) await releaseSchema();
       if (holdsLock) this.#lock.release();
@@ -363,7 +368,7 @@ export class SqlSession {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
-    const releaseSchema = holdSchema(this.#channel, this.#transaction, statement);
+    const releaseSchema = holdSchema(this.#channel, this.server, this.#transaction, statement);
     if (releaseSchema)
       return this.#runner.rows(statement, parameters, deadline).finally(releaseSchema);
     if (!statement.needsTransaction) return this.#runner.rows(statement, parameters, deadline);

@@ -1,11 +1,12 @@
 /**
- * Keeps the schema from changing between a connection's schema refresh and its `SELECT *`. The server would send the
- * values of the new columns under the names of the old ones.
+ * Keeps the schema from changing between a connection's schema refresh and its `SELECT *`. An unpatched server would
+ * send the values of the new columns under the names of the old ones.
  */
 import { toError } from '../../errors/index.js';
 import { encodeRequest } from '../../wire/index.js';
 import { Deadline } from '../deadline.js';
 import type { Statement } from '../sql/statement.js';
+import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestOne } from './exchanges.js';
 import { CLEAN_UP_MS } from './statement-runner.js';
@@ -22,10 +23,12 @@ const ROLLBACK = encodeRequest({ type: 'exec-sql', sql: 'ROLLBACK', parameters: 
  */
 export function holdSchema(
   channel: Channel,
+  server: Capabilities,
   transaction: TransactionState,
   { kind, followsSchema }: Statement,
 ): (() => Promise<unknown>) | undefined {
-  if (!followsSchema || kind !== 'read' || transaction.status !== 'none') return undefined;
+  if (server.isPinned || !followsSchema) return undefined;
+  if (kind !== 'read' || transaction.status !== 'none') return undefined;
   channel.notify(BEGIN);
   const end = async (): Promise<void> => {
     try {

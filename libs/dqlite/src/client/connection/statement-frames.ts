@@ -4,16 +4,13 @@ import type { SqlParameter } from '../../values.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS, type TupleSchema } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
 import type { Statement } from '../sql/statement.js';
-import { probeCapabilities, type Capabilities } from './capabilities.js';
+import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestAll, requestOne, requestRows } from './exchanges.js';
 import type { Effect } from './server-failure.js';
 import { StatementCache, type SchemaGeneration } from './statement-cache.js';
 
-/**
- * A server sends the column names of a result before it notices that another connection has changed the schema, and
- * then sends only that many values. Reading any table makes it reload the schema first.
- */
+/** Reading any table makes a server reload the schema that it has cached for the connection. */
 export const REFRESH_SCHEMA = encodeRequest({
   type: 'query-sql',
   sql: 'SELECT 1 FROM sqlite_master LIMIT 1',
@@ -27,10 +24,16 @@ const MAX_PREPARED_AT_ONCE = 32;
 export class StatementFrames {
   readonly #channel: Channel;
   readonly #cache: StatementCache;
-  #capabilities: Capabilities | undefined;
+  readonly #server: Capabilities;
 
-  constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
+  constructor(
+    channel: Channel,
+    server: Capabilities,
+    schema: SchemaGeneration,
+    preparedStatements: number,
+  ) {
     this.#channel = channel;
+    this.#server = server;
     this.#cache = new StatementCache(preparedStatements, schema);
   }
 
@@ -51,13 +54,7 @@ export class StatementFrames {
     if (length !== parameterCount) {
       throw new DqliteError('PARAMETER_COUNT', { given: length, expected: parameterCount });
     }
-    if (length <= MAX_NARROW_PARAMETERS) return;
-    this.#capabilities ??= await probeCapabilities(this.#channel, deadline);
-    const { maxParameters: limit } = this.#capabilities;
-    if (length > limit) {
-      const { address } = this.#channel;
-      throw new DqliteError('TOO_MANY_PARAMETERS', { count: length, address, limit });
-    }
+    await this.#server.requireParameters(length, deadline);
   }
 
   /**
@@ -66,27 +63,22 @@ export class StatementFrames {
    */
   ready(
     type: 'exec' | 'query',
-    { sql, parameterCount, preparable, followsSchema }: Statement,
+    statement: Statement,
     parameters: readonly SqlParameter[],
   ): Buffer | undefined {
+    const { sql, parameterCount } = statement;
     const { length } = parameters;
-    if (length !== parameterCount || length > MAX_NARROW_PARAMETERS || followsSchema) {
-      return undefined;
-    }
-    if (!preparable) return encodeRequest({ type: `${type}-sql`, sql, parameters, schema: 0 });
+    if (length !== parameterCount || length > MAX_NARROW_PARAMETERS) return undefined;
+    if (this.#server.needsRefresh(statement)) return undefined;
+    if (!this.#server.canPrepare(statement)) return encodeStatement(type, sql, parameters);
     const preparation = this.#cache.next(sql);
     if (preparation.action === 'prepare' || this.#cache.hasStale) return undefined;
-    return encodeRequest(
-      preparation.action === 'use'
-        ? { type, statement: preparation.id, parameters, schema: 0 }
-        : { type: `${type}-sql`, sql, parameters, schema: 0 },
-    );
+    return encodeStatement(type, preparation.action === 'use' ? preparation.id : sql, parameters);
   }
 
   /** Whether {@link check} would pass without a request. */
   accepts({ parameterCount }: Statement, { length }: readonly SqlParameter[]): boolean {
-    const limit = this.#capabilities?.maxParameters ?? MAX_NARROW_PARAMETERS;
-    return length === parameterCount && length <= limit;
+    return length === parameterCount && length <= this.#server.confirmedParameters;
   }
 
   isPrepared({ sql }: Statement): boolean {
@@ -108,8 +100,8 @@ export class StatementFrames {
   ): Promise<void> {
     const recurring = new Set<string>();
     for (const { statement } of steps) {
-      const { sql, preparable } = statement;
-      if (preparable && this.#cache.next(sql).action === 'prepare') recurring.add(sql);
+      if (!this.#server.canPrepare(statement)) continue;
+      if (this.#cache.next(statement.sql).action === 'prepare') recurring.add(statement.sql);
     }
     const texts = [...recurring].slice(0, MAX_PREPARED_AT_ONCE);
     const frames = [
@@ -137,15 +129,17 @@ export class StatementFrames {
     effect: Effect,
     deadline: Deadline,
   ): Promise<Buffer> {
-    const { sql, preparable, followsSchema } = statement;
-    if (followsSchema && type === 'query')
+    const { sql } = statement;
+    if (type === 'query' && this.#server.needsRefresh(statement))
       await requestRows(
         this.#channel,
         REFRESH_SCHEMA,
         effect === 'durable' ? 'none' : effect,
         deadline,
       );
-    const id = preparable ? await this.#preparedId(sql, effect, deadline) : undefined;
+    const id = this.#server.canPrepare(statement)
+      ? await this.#preparedId(sql, effect, deadline)
+      : undefined;
     return encodeStatement(type, id ?? sql, parameters);
   }
 

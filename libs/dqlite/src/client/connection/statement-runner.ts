@@ -5,7 +5,7 @@ import type { SqlParameter } from '../../values.js';
 import { encodeRequest } from '../../wire/index.js';
 import { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
-import { probeReturning, returningUnsupported } from './capabilities.js';
+import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestOne, requestRows, type QueryResult } from './exchanges.js';
 import { hasRows, NO_STATEMENT } from './server-failure.js';
@@ -37,22 +37,24 @@ export class StatementRunner {
   /** When the last write transaction began, on the `performance.now()` clock. */
   lockedAt = -Infinity;
   readonly #channel: Channel;
+  readonly #server: Capabilities;
   readonly #frames: StatementFrames;
   readonly #schema: SchemaGeneration;
   readonly #transaction: TransactionState;
   readonly #queue: WriteQueue;
   #isTainted = false;
   #changedSchema = false;
-  #supportsReturning: boolean | undefined;
 
   constructor(
     channel: Channel,
+    server: Capabilities,
     frames: StatementFrames,
     schema: SchemaGeneration,
     transaction: TransactionState,
     queue: WriteQueue,
   ) {
     this.#channel = channel;
+    this.#server = server;
     this.#frames = frames;
     this.#schema = schema;
     this.#transaction = transaction;
@@ -121,7 +123,7 @@ export class StatementRunner {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
-    if (statement.returning) await this.requireReturning(deadline);
+    if (statement.returning) await this.#server.requireReturning(deadline);
     const effect = this.#transaction.effectOf(statement);
     this.#transaction.sending(statement);
     try {
@@ -141,18 +143,6 @@ export class StatementRunner {
       await this.failed(statement, error);
       throw error;
     }
-  }
-
-  /** Whether the server is known to support RETURNING, as the pinned engine does. */
-  get isReturningConfirmed(): boolean {
-    return this.#supportsReturning ?? this.#queue.isEnabled;
-  }
-
-  /** Throws if the server lacks RETURNING. Call it inside a transaction. */
-  async requireReturning(deadline: Deadline): Promise<void> {
-    if (this.isReturningConfirmed) return;
-    this.#supportsReturning ??= await probeReturning(this.#channel, deadline);
-    if (!this.#supportsReturning) throw returningUnsupported(this.#channel.address);
   }
 
   /** Records the effects of a successful statement. */

@@ -3,6 +3,7 @@ import { DqliteError } from '../../errors/index.js';
 import { parameterNumber, withSqliteNumbering } from './numbered-parameters.js';
 import { pragmaOf } from './pragma.js';
 import { splitStatements, type StatementText } from './split-statements.js';
+import { outsideParentheses } from './sql-lists.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
 import { statementHead } from './statement-head.js';
 import { findUnsafe } from './unsafe-statements.js';
@@ -35,9 +36,11 @@ export interface Statement {
   readonly needsTransaction: boolean;
   /** Whether it leaves state on its connection, such as a setting or a temporary table. */
   readonly taints: boolean;
-  /** Whether its columns depend on the schema (`*`), so that the connection must refresh its schema first. */
+  /** Whether its columns depend on the schema (`*`). */
   readonly followsSchema: boolean;
-  /** Whether a prepared form stays valid when another client changes the schema. */
+  /** Whether it has `*`, and SQLite may reject it instead of recompiling it if the connection's schema is outdated. */
+  readonly needsCurrentSchema: boolean;
+  /** Whether a prepared form stays valid on every server when another client changes the schema. */
   readonly preparable: boolean;
   /** The number of parameters that it expects. */
   readonly parameterCount: number;
@@ -56,6 +59,7 @@ export interface ClassifiedStatement extends Statement {
 const WRITE_VERBS = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
 const SCHEMA_VERBS = new Set(['CREATE', 'ALTER', 'DROP', 'ANALYZE', 'REINDEX']);
 const COLUMN_LIST_KEYWORDS = new Set(['SELECT', 'DISTINCT', 'ALL', 'RETURNING']);
+const COLUMN_MATCHING_KEYWORDS = new Set(['UNION', 'INTERSECT', 'EXCEPT', 'USING']);
 
 /** Pragmas that return rows even when they set a value. */
 const ROW_RETURNING_SETTERS = new Set([
@@ -146,6 +150,7 @@ function describe({ sql, tokens }: StatementText): ClassifiedStatement {
   const unsafe = findUnsafe(tokens);
   if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
   const { verb, target } = statementHead({ sql, tokens });
+  const followsSchema = tokens.some((_, i) => isStar(tokens, i));
   const base: ClassifiedStatement = {
     verb,
     target,
@@ -156,17 +161,18 @@ function describe({ sql, tokens }: StatementText): ClassifiedStatement {
     writes: true,
     needsTransaction: false,
     taints: false,
-    followsSchema: selectsStar(tokens),
+    followsSchema,
+    needsCurrentSchema: followsSchema && !compilesWithAnyColumns(verb, tokens),
     preparable: false,
     parameterCount: countParameters(tokens),
   };
   if (verb === 'SELECT' || verb === 'VALUES' || verb === 'EXPLAIN') {
-    const preparable = verb !== 'EXPLAIN' && !base.followsSchema;
+    const preparable = verb !== 'EXPLAIN' && !followsSchema;
     return { ...base, kind: 'read', useQuery: true, writes: false, preparable };
   }
   if (WRITE_VERBS.has(verb)) {
     const returning = tokens.some((token) => isWord(token, 'RETURNING'));
-    const preparable = !base.followsSchema;
+    const preparable = !followsSchema;
     return { ...base, returning, useQuery: returning, needsTransaction: returning, preparable };
   }
   if (SCHEMA_VERBS.has(verb)) {
@@ -237,9 +243,24 @@ function isTemporary({ kind, text }: Token): boolean {
   return /^'?temp(?:orary)?'?$/i.test(text);
 }
 
-/** Whether the statement uses `*` to select columns. A multiplication must not match, or it would not be batched. */
-function selectsStar(tokens: readonly Token[]): boolean {
-  return tokens.some((token, i) => isPunctuation(token, '*') && precedesColumn(tokens[i - 1]));
+/** Whether the token is a `*` that selects columns. A multiplication must not match, or it would not be batched. */
+function isStar(tokens: readonly Token[], i: number): boolean {
+  return isPunctuation(tokens[i], '*') && precedesColumn(tokens[i - 1]);
+}
+
+/**
+ * Whether the columns of `*` only form the result. SQLite reloads its schema if it cannot resolve a name, but not if
+ * the columns do not fit an INSERT, an outer query, a compound, a USING clause or a position such as `ORDER BY 3`.
+ */
+function compilesWithAnyColumns(verb: string, tokens: readonly Token[]): boolean {
+  if (verb !== 'SELECT' && verb !== 'UPDATE' && verb !== 'DELETE') return false;
+  const outermost = new Set(outsideParentheses(tokens));
+  const by = tokens.findIndex((token) => isWord(token, 'BY'));
+  return tokens.every((token, i) => {
+    if (token.kind === 'word') return !COLUMN_MATCHING_KEYWORDS.has(token.text);
+    if (token.kind !== 'number') return !isStar(tokens, i) || outermost.has(token);
+    return by === -1 || i < by || isWord(tokens[i - 1], 'LIMIT') || isWord(tokens[i - 1], 'OFFSET');
+  });
 }
 
 function precedesColumn(token: Token | undefined): boolean {

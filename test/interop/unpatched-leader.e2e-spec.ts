@@ -1,0 +1,102 @@
+/** Our client under a leader with an unpatched libdqlite, which a Go member or a member of release 0.6 can run. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import {
+  expectCurrentColumns,
+  READS,
+  requestCounter,
+  STAR,
+} from '../../libs/dqlite/src/client/connection/changed-schema.fixture.js';
+import { DqliteClient, LeaderConnector } from '../../libs/dqlite/src/client/index.js';
+import { BOOTSTRAP_ID } from '../../libs/dqlite/src/native/node-id.js';
+import { DqliteProcess } from '../../libs/dqlite/src/process/dqlite-process.js';
+import { dialTcp } from '../../libs/dqlite/src/transport/dial.js';
+import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
+import { upstreamLibrary } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
+import { freeAddresses } from '../support/addresses.js';
+import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { eventually } from '../support/eventually.js';
+import { REPOSITORY } from '../support/programs.js';
+
+const NETWORK_LATENCY_MS = 200;
+const WAIT_MS = 60_000;
+/** More than the 255 that libdqlite 1.11 accepts. */
+const MANY = Array.from({ length: 300 }, (_, at) => at);
+
+/** Starts two voters. The unpatched one leads. */
+async function mixedCluster(library: string) {
+  const [first = '', second = ''] = await freeAddresses(2);
+  const unpatched = { id: BOOTSTRAP_ID, address: first, role: 'voter' } as const;
+  const pinned = { id: 2n, address: second, role: 'voter' } as const;
+  const servers = () => [unpatched, pinned];
+  const [theirs, ours] = [await temporaryFolder(), await temporaryFolder()];
+
+  const program = join(import.meta.dirname, 'unpatched-node.mjs');
+  const args = [program, library, unpatched.id, first, theirs, NETWORK_LATENCY_MS].map(String);
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit'] });
+  const exited = once(child, 'exit');
+  const host = new DqliteProcess();
+  const requests = requestCounter();
+  const reader = new DqliteClient({ dial: requests.dial, servers, database: 'test', poolSize: 1 });
+  const other = new DqliteClient({ dial: dialTcp, servers, database: 'test' });
+  onTestFinished(async () => {
+    await Promise.all([reader.close(), other.close()]);
+    child.kill('SIGKILL');
+    await Promise.all([exited, host.stop()]);
+  });
+  await host.start({
+    ...pinned,
+    directory: ours,
+    transport: { kind: 'tcp' },
+    networkLatencyMs: NETWORK_LATENCY_MS,
+  });
+
+  const connector = new LeaderConnector({ dial: dialTcp, servers });
+  const founder = await connector.connect({ deadlineMs: WAIT_MS });
+  onTestFinished(() => founder.close());
+  await founder.add(pinned.id, pinned.address);
+  await founder.assign(pinned.id, 'voter');
+
+  const transferTo = ({ id, address }: typeof unpatched | typeof pinned) =>
+    eventually(`${address} to lead`, WAIT_MS, async () => {
+      const leader = await connector.connect();
+      try {
+        if (leader.address !== address) await leader.transfer(id);
+        expect(leader.address).toBe(address);
+      } finally {
+        leader.close();
+      }
+    });
+  return { unpatched, pinned, reader, other, requests, transferTo };
+}
+
+describe.runIf(isDebian).each([
+  {
+    name: "upstream's libdqlite",
+    file: async () => join(await upstreamLibrary(REPOSITORY), 'lib/libdqlite.so.0'),
+    manyParameters: [[1]],
+  },
+  { name: 'libdqlite 1.11', file: debian12LibraryFile, manyParameters: 'TOO_MANY_PARAMETERS' },
+])('with $name', ({ file, manyParameters }) => {
+  it('the client applies its workarounds only while the unpatched node leads', async () => {
+    const { unpatched, pinned, reader, other, requests, transferTo } = await mixedCluster(
+      await file(),
+    );
+
+    for (const leader of [unpatched, pinned, unpatched]) {
+      await transferTo(leader);
+
+      for (const read of Object.values(READS)) await expectCurrentColumns(reader, other, read);
+      expect(await requests.during(() => reader.query(STAR))).toBe(leader === pinned ? 1 : 4);
+      const outcome = await reader
+        .query(`SELECT 299 IN (${MANY.map(() => '?').join()})`, MANY)
+        .then(
+          ({ rows }) => rows,
+          ({ code }) => code,
+        );
+      expect(outcome).toEqual(leader === pinned ? [[1]] : manyParameters);
+    }
+  });
+});
