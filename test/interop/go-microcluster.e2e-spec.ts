@@ -62,7 +62,9 @@ async function control(
   input = '',
 ): Promise<string> {
   if (kind === 'Go') return goControl(daemon, args, input);
-  const argv = ['--state-dir', daemon.stateDir, ...args];
+  // Go's program has no such flag.
+  const yes = args[1] === 'remove' ? ['--yes'] : [];
+  const argv = ['--state-dir', daemon.stateDir, ...args, ...yes];
   const { code, out, err } = await runProgram('microctl', argv, process.env, input);
   if (code !== 0) throw new Error(`microctl ${args.join(' ')}: ${err}\n${await daemon.log()}`);
   return out;
