@@ -129,6 +129,11 @@ describe.runIf(hasDpkg)('the Debian package', () => {
       );
     });
 
+    it('lets a member of the group use the control socket', async () => {
+      const asOperator = 'setpriv --reuid 54321 --regid 54321 --groups notes';
+      expect(await withService(`${asOperator} notesctl sql "SELECT 6 * 7"`)).toContain('42');
+    });
+
     it.runIf(hasSystemd)('has a unit that systemd accepts', async () => {
       const output = await root.run(`systemd-analyze verify --man=no ${UNIT}`);
       expect(output).not.toContain('notes');

@@ -293,8 +293,8 @@ export interface DynamicSettings {
   /** The application's version, as any non-empty string. `GET /core/1.0` reports it. */
   readonly version: string;
   /**
-   * The group that owns the control socket. Its users have full control of the daemon. Default: the environment
-   * variable `SOCKET_GROUP`, or else the process's group.
+   * The group that may use the control socket. Its users have full control of the daemon. Without a group, only the
+   * daemon's account and root may. Default: the environment variable `SOCKET_GROUP`.
    */
   readonly socketGroup?: string;
   /**

@@ -83,12 +83,12 @@ describe.skipIf(process.getuid?.() !== 0)('a group-writable directory', () => {
 
   it('is allowed if the group already has full control through the control socket', async () => {
     expect(await openTo(USERS, USERS)).toEqual([]);
-    expect(await openTo(USERS, undefined, 0o2775)).toEqual([]);
     expect(await openTo(0)).toEqual([]);
   });
 
   it("is reported otherwise, with the group's members", async () => {
     expect(await openTo(USERS)).toEqual([{ path: root, writers: 'The group of bob', mode: '775' }]);
+    expect(await openTo(USERS, undefined, 0o2775)).toMatchObject([{ mode: '2775' }]);
     expect(await openTo(USERS, ALICE, 0o2775)).toMatchObject([{ mode: '2775' }]);
   });
 });

@@ -12,7 +12,6 @@ const WORLD_SEARCHABLE = 0o001;
 const WORLD_READABLE = 0o004;
 const GROUP_WRITABLE = 0o020;
 const GROUP_READABLE = 0o040;
-const SETGID = 0o2000;
 const ROOT = 0;
 const ALL_USERS = 'Every user of this machine';
 
@@ -54,7 +53,7 @@ const ACCOUNT_FILES: AccountFiles = {
  * has full control through the control socket, or it has no other members, like the per-user groups of many
  * distributions.
  *
- * @param controlGroup the ID of the control socket's group; by default, the group that a new socket in `root` would get
+ * @param controlGroup the ID of the group that may use the control socket, if there is one
  */
 export async function findInsecurePaths(
   root: string,
@@ -63,8 +62,7 @@ export async function findInsecurePaths(
 ): Promise<InsecurePath[]> {
   const rootStatus = await stat(root).catch(() => undefined);
   if (rootStatus === undefined) return [];
-  const inherited = (rootStatus.mode & SETGID) === 0 ? process.getegid?.() : rootStatus.gid;
-  const privilegedGroups = new Set([ROOT, controlGroup ?? inherited]);
+  const privilegedGroups = new Set([ROOT, controlGroup]);
   const found: InsecurePath[] = [];
   const isPrivate = (rootStatus.mode & WORLD_SEARCHABLE) === 0;
   for (const [subdirectory, isChecked] of CHECKED_DIRECTORIES) {

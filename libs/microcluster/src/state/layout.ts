@@ -37,7 +37,7 @@ const PRIVATE = 0o600;
 /** The modes of the three files of a key pair, by extension. */
 export const KEY_PAIR_MODES = { crt: PUBLIC, key: PRIVATE, ca: PUBLIC } as const;
 
-/** The mode of a new state directory. Other users may traverse it to reach the control socket. */
+/** The mode of a new state directory. Other users may traverse it, so that a configured group reaches the socket. */
 export const STATE_DIRECTORY_MODE = 0o711;
 
 function entry(name: string, options: EntryOptions = {}): StateEntry {
@@ -62,7 +62,7 @@ const inCertificates = { directory: 'certificates' } as const;
 
 /** The reference page describes the contents of each entry. Released names must never change. */
 export const STATE_LAYOUT = {
-  controlSocket: file('control.socket', 0o660, unmanaged),
+  controlSocket: file('control.socket', PRIVATE, unmanaged),
   lock: file('node.lock', PRIVATE, { scope: 'daemon' }),
   daemonConfig: file('daemon.yaml', PUBLIC),
   formation: file('formation.json', PRIVATE, { scope: 'daemon' }),

@@ -26,7 +26,7 @@ StartLimitIntervalSec=0
 Type=notify
 User=${serviceUser(name)}
 Group=${name}
-Environment=NODE_ENV=production STATE_DIR=/var/lib/${name}
+Environment=NODE_ENV=production STATE_DIR=/var/lib/${name} SOCKET_GROUP=${name}
 Environment=MICROCLUSTER_SETUP_CODE_FILE=/etc/${name}/setup-code
 Environment=MICROCLUSTER_PACKAGE_DEFAULTS=${Object.values(DEFAULTS).join()}
 EnvironmentFile=-/etc/${name}/${name}.env

@@ -1,5 +1,5 @@
 /** Listening on sockets from socket activation. */
-import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { chmod, mkdtemp, rm, stat } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -68,6 +68,17 @@ describe('the control socket', () => {
     expect(await isServed({ path: file })).toBe(true);
     await listeners.close('unix');
     expect(await stat(file)).toMatchObject({ ino });
+  });
+
+  it('rejects an inherited socket only if every user can connect to it', async () => {
+    const file = path.join(directory, 'control.socket');
+    const { listeners } = await start(inherited('control', file));
+    await chmod(file, 0o666);
+    await chmod(directory, 0o711);
+    await expect(listeners.openUnix({ path: file })).rejects.toThrow('Set SocketMode=0660');
+    await chmod(directory, 0o750);
+    await listeners.openUnix({ path: file });
+    expect(await isServed({ path: file })).toBe(true);
   });
 
   it('opens normally and logs a warning if the inherited socket has another path', async () => {

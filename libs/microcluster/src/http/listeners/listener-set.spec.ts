@@ -91,9 +91,9 @@ const keepAlive = requestText('GET', '/core/1.0', { Connection: '' });
 const slow = requestText('GET', '/core/1.0/slow', { Connection: '' });
 
 describe('the control socket', () => {
-  it('is accessible only to its owner and group', async () => {
+  it('is accessible only to its owner', async () => {
     await daemon.openUnix();
-    expect((await stat(daemon.socketPath)).mode & 0o777).toBe(0o660);
+    expect((await stat(daemon.socketPath)).mode & 0o777).toBe(0o600);
   });
 
   it('belongs to the requested group', async () => {
@@ -101,7 +101,8 @@ describe('the control socket', () => {
       path: daemon.socketPath,
       group: String(process.getgid?.() ?? 0),
     });
-    expect((await stat(daemon.socketPath)).gid).toBe(process.getgid?.());
+    const { gid, mode } = await stat(daemon.socketPath);
+    expect([gid, mode & 0o777]).toEqual([process.getgid?.(), 0o660]);
   });
 
   it('rejects an unknown group and leaves no socket behind', async () => {

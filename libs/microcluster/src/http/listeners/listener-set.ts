@@ -6,6 +6,7 @@ import { timerMs } from '@microcluster/dqlite/time-limit';
 import { checkNodeApis } from '../../compat/node/check-node.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, isSocketPath } from '../../protocol/address.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import type { TrustedConnections } from '../../state/trust/trusted-connections.js';
 import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
 import type { ListenerAdapter } from './listener-adapter.js';
@@ -20,7 +21,7 @@ import {
 import { DEFAULT_LISTENER_LIMITS, type ListenerLimits } from './listener-limits.js';
 import { Listener, type ListenerSettings } from './listener.js';
 import type { ListenerKeyPair } from './tls-terminator.js';
-import { groupId, openSocket } from './unix-socket.js';
+import { groupId, openSocket, rejectOpenSocket } from './unix-socket.js';
 import type { RoutedRequest } from './request-observer.js';
 
 /** The names of the control socket and the management server among inherited sockets. */
@@ -31,7 +32,7 @@ const MANAGEMENT = 'management';
 export interface UnixListenerOptions {
   /** Path of the socket. */
   readonly path: string;
-  /** The name or ID of the group that may use it. Default: the process's group. */
+  /** The name or ID of the group that may use it. Without it, only the daemon's account and root may. */
   readonly group?: string | undefined;
   /** The default drain timeout, in milliseconds. Default 0, which closes connections immediately. */
   readonly drainTimeoutMs?: number;
@@ -126,18 +127,19 @@ export class ListenerSet {
   }
 
   /**
-   * Opens the control socket (protocol.md, "State directory"). At no point can users other than its owner and group
-   * access it. An inherited socket is used unchanged.
+   * Opens the control socket (protocol.md, "State directory"). At no point can an account other than its owner connect,
+   * unless it is in `group`. An inherited socket is used unchanged, but must not be open to all users.
    *
    * @throws MicroclusterError `SOCKET_ALREADY_RUNNING`, `SOCKET_GROUP_UNKNOWN`, `SOCKET_LISTEN_FAILED`
    */
   async openUnix({ path, group, drainTimeoutMs = 0 }: UnixListenerOptions): Promise<void> {
-    const listener = this.create({ name: UNIX_LISTENER, drainTimeoutMs });
+    if (this.options.inherited?.has((bound) => bound === path)) await rejectOpenSocket(path);
     const fd = this.options.inherited?.descriptorFor(CONTROL, (bound) => bound === path);
     const gid = fd === undefined && group ? await groupId(group) : undefined;
+    const listener = this.create({ name: UNIX_LISTENER, drainTimeoutMs });
     await openSocket(listener, path, fd, async () => {
       if (gid !== undefined) await chown(path, process.getuid?.() ?? -1, gid);
-      await chmod(path, 0o660);
+      await chmod(path, gid === undefined ? STATE_LAYOUT.controlSocket.mode : 0o660);
     });
     this.open.set(UNIX_LISTENER, listener);
   }

@@ -1,5 +1,6 @@
 /** Opens a Unix socket with the right permissions, and removes a stale one that a killed daemon left behind. */
 import { readFile, stat, unlink } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isAccepting } from './listen-address.js';
@@ -32,6 +33,15 @@ export async function openSocket(
     await listener.close(0);
     throw socketFailed(path, cause);
   }
+}
+
+/** @throws MicroclusterError `SOCKET_LISTEN_FAILED` if every user can connect, which is systemd's default */
+export async function rejectOpenSocket(path: string): Promise<void> {
+  const [socket, directory] = await Promise.all([stat(path), stat(dirname(path))]);
+  if ((socket.mode & 0o002) === 0 || (directory.mode & 0o001) === 0) return;
+  const reason =
+    'every user of this machine can connect to it. Set SocketMode=0660 in its socket unit';
+  throw new MicroclusterError('SOCKET_LISTEN_FAILED', { path, reason });
 }
 
 function socketFailed(path: string, cause: unknown): MicroclusterError {
