@@ -358,20 +358,21 @@ describe('a change with ?target=', () => {
     await expect.poll(async () => (await ofLocal())[0]).toBe('unknown: on member n2; HTTP 503');
   });
 
-  it('runs here for a token, with one warning for each route', async () => {
+  it('runs for a token only if it names this member', async () => {
     const { headers, outcomes } = await newActor();
     scenario = {};
-
-    for (const target of ['n1', 'n2', 'n2'])
-      await client.member.inject({
+    const send = (target: string) =>
+      client.member.inject({
         listener: 'core',
         method: 'POST',
         url: `/${LAYOUTS[0]}?target=${target}`,
         headers,
       });
 
-    await expect.poll(outcomes).toEqual(['succeeded', 'succeeded', 'succeeded']);
-    expect(client.member.logs(10_000).match(/target-ignored/g)).toHaveLength(1);
+    expect((await send('n2')).statusCode).toBe(400);
+    await send('n1');
+
+    await expect.poll(outcomes).toEqual(['succeeded']);
   });
 });
 

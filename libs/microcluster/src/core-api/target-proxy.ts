@@ -44,6 +44,10 @@ export interface TargetProxyDeps {
 export class TargetProxy {
   constructor(private readonly deps: TargetProxyDeps) {}
 
+  get ownName(): string {
+    return this.deps.identity.name;
+  }
+
   /**
    * Forwards `request` to the member named `target`, and waits for as long as the caller does and the target is alive.
    *
@@ -52,13 +56,12 @@ export class TargetProxy {
    * @throws MicroclusterError 400 for an unknown name, or 500 if the target does not respond
    */
   async forward(target: string, request: TargetedRequest): Promise<RawReply | undefined> {
-    const { identity, peers } = this.deps;
-    if (target === '' || target === identity.name) return undefined;
+    if (target === '' || target === this.ownName) return undefined;
     const { method, path, query, headers, body, signal } = request;
     const address = await this.addressOf(target);
     let client: MicroclusterClient | undefined;
     try {
-      client = peers.client(address);
+      client = this.deps.peers.client(address);
       // The client sends any method, and an application's route can have one that the Core API lacks, such as HEAD.
       const reply = await client.raw(method as HttpMethod, `${path}?${query}`, {
         headers: forwardedHeaders(headers),
@@ -85,7 +88,7 @@ export class TargetProxy {
     target: string,
     { path, query, headers, signal }: Omit<TargetedRequest, 'method' | 'body'>,
   ): Promise<Socket | undefined> {
-    if (target === '' || target === this.deps.identity.name) return undefined;
+    if (target === '' || target === this.ownName) return undefined;
     const address = await this.addressOf(target);
     try {
       const connection = await this.deps.peers.connect(address, signal);

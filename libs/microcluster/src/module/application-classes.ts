@@ -3,7 +3,7 @@ import type { Type } from '@nestjs/common';
 import type { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import { getMetadataArgsStorage } from 'typeorm';
-import { isProvided, wrappersOf } from '../compat/nest/container.js';
+import { isProvided, providerInstances, wrappersOf } from '../compat/nest/container.js';
 
 /** All controller classes of the application. */
 export function controllersIn(discovery: DiscoveryService): readonly Type[] {
@@ -18,8 +18,15 @@ export function declaredClasses(modules: ModulesContainer): readonly Type[] {
   return [...modules.values()]
     .flatMap(wrappersOf)
     .map(({ metatype, instance }): unknown => metatype ?? Object(instance).constructor)
-    .filter((found) => isClass(found))
-    .filter(({ prototype }) => prototype !== undefined);
+    .filter((found) => isClass(found));
+}
+
+/** Like {@link declaredClasses}, with the classes of the providers that factories have created. */
+export function applicationClasses(modules: ModulesContainer, discovery: DiscoveryService): Type[] {
+  const created = [...providerInstances(discovery)].map(
+    (instance): unknown => Object.getPrototypeOf(instance)?.constructor,
+  );
+  return [...new Set([...declaredClasses(modules), ...created.filter((found) => isClass(found))])];
 }
 
 /** The entities that are registered with `TypeOrmModule.forFeature()`, recognized by their repository providers. */
@@ -31,5 +38,5 @@ export function featureEntities(modules: ModulesContainer): readonly Type[] {
 }
 
 function isClass(found: unknown): found is Type {
-  return typeof found === 'function';
+  return typeof found === 'function' && found.prototype !== undefined;
 }

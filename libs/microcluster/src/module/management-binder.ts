@@ -12,8 +12,7 @@ import { ManagementServer } from '../http/servers/management-server.js';
 import { ExtensionMethods } from '../extension-api/extension-methods.js';
 import { ScopeCatalog } from '../protocol/scopes.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
-import { MemberIdentity } from '../state/member-identity.js';
-import { controllersIn, declaredClasses } from './application-classes.js';
+import { applicationClasses, controllersIn } from './application-classes.js';
 
 @Injectable()
 export class ManagementBinder {
@@ -25,7 +24,6 @@ export class ManagementBinder {
     private readonly methods: ExtensionMethods,
     private readonly modules: ModulesContainer,
     private readonly discovery: DiscoveryService,
-    private readonly identity: MemberIdentity,
   ) {
     // An application may generate its OpenAPI document before it is initialized.
     for (const controller of controllersIn(discovery)) documentScopes(controller);
@@ -44,8 +42,6 @@ export class ManagementBinder {
     protectRoutes(adapter.getInstance(), {
       controllers: controllersIn(this.discovery),
       authorizer: this.authorizer,
-      identity: this.identity,
-      logger: this.args.logger,
     });
     const sources = this.methods.of('management-files');
     adapter.serveManagement(this.authorizer, {
@@ -63,7 +59,7 @@ export class ManagementBinder {
 
   private checkRequiredScopes(): void {
     const controllers = new Set(controllersIn(this.discovery));
-    for (const type of declaredClasses(this.modules)) {
+    for (const type of applicationClasses(this.modules, this.discovery)) {
       for (const { scope, where, isRoute, isLost } of declaredScopesOf(type)) {
         if (!isRoute || !controllers.has(type)) {
           throw new ConfigurationError(

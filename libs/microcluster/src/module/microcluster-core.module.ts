@@ -20,7 +20,7 @@ import { ActiveProviders, RunsOnWitness } from '../cluster/hooks/active-provider
 import { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import { NEST_COMPATIBILITY_CHECK } from '../compat/nest/compatibility-check.js';
 import { installFallbackFilter } from '../compat/nest/exception-filters.js';
-import { disableGateways } from '../compat/nest/gateways.js';
+import { disableGateways, observeGatewayPaths } from '../compat/nest/gateways.js';
 import {
   SHUTDOWN_HOOKS,
   STARTUP_HOOKS,
@@ -32,7 +32,7 @@ import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filter.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { adapterOf } from './application-adapter.js';
-import { AccessWarnings } from './access-warnings.js';
+import { AccessValidator } from './access-validator.js';
 import { AdapterBinder } from './adapter-binder.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
 import { ExtensionBinder } from './extension-binder.js';
@@ -45,7 +45,7 @@ import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   constructor(
     private readonly binder: AdapterBinder,
-    private readonly accessWarnings: AccessWarnings,
+    private readonly access: AccessValidator,
     private readonly modules: ModulesContainer,
     private readonly hookGate: LifecycleHookGate,
     private readonly config: ApplicationConfig,
@@ -57,6 +57,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   ) {
     startFirstAndStopLast(modules, MicroclusterCoreModule);
     if (args.witness) disableGateways(discovery);
+    else observeGatewayPaths(discovery);
   }
 
   /** @param settings the providers of `DAEMON_ARGS`, and the modules that they need */
@@ -73,7 +74,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
         ...DAEMON_PROVIDERS,
         ...CORE_ENDPOINTS,
         AdapterBinder,
-        AccessWarnings,
+        AccessValidator,
         ExtensionBinder,
         ManagementBinder,
         DaemonLifetime,
@@ -89,7 +90,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
    */
   configure(_consumer: MiddlewareConsumer): void {
     this.binder.bind();
-    this.accessWarnings.log(adapterOf(this.host));
+    this.access.run(adapterOf(this.host));
     installFallbackFilter(this.config, this.modules, this.filter);
     adapterOf(this.host).onBeforeClose(() => {
       this.wrap(SHUTDOWN_HOOKS, (...hook) => this.hookGate.runShutdownHook(...hook));

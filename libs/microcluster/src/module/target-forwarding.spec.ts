@@ -103,9 +103,9 @@ it.each(['/items', '/items?target=', '/items?target=c1'])('handles %s locally', 
   expect(sent).toEqual([]);
 });
 
-it('does not forward on a route without @ProxyTarget()', async () => {
+it('rejects a target on a route without @ProxyTarget()', async () => {
   const { post, sent } = await start();
-  expect(await post('/items/local?target=c2')).toContain('"metadata":"here"');
+  expect(await post('/items/local?target=c2')).toContain('"error_code":400');
   expect(sent).toEqual([]);
 });
 

@@ -1,17 +1,15 @@
 /** Connects `?target=` on the Core API and on the application's routes to the proxy that forwards requests. */
-import type { IncomingMessage } from 'node:http';
 import { Readable, finished, pipeline, type Duplex } from 'node:stream';
+import { BadRequestException } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest, preParsingHookHandler } from 'fastify';
 import type { TargetProxy } from '../core-api/target-proxy.js';
 import { toError } from '../errors/causes.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import {
-  keepBody,
-  targetOf,
-  type ForwardToTarget,
-} from '../http/access/proxy-target.interceptor.js';
+import { mayForward, targetIn, wrongMemberError } from '../http/access/forwarding.js';
+import { keepBody, type ForwardToTarget } from '../http/access/proxy-target.interceptor.js';
 import { requestContext } from '../http/access/request-context.js';
 import { sendRaw } from '../http/core-router/send-raw.js';
+import { requestTarget } from '../http/listeners/request-target.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { protectedRequestOf } from '../http/routing/protected-request.js';
 import { routeAccessIn } from '../http/routing/route-access.js';
@@ -32,7 +30,7 @@ export function forwardTargets(adapter: MicroclusterAdapter, proxy: TargetProxy)
     }),
   );
   adapter.setWebSocketProxy(async (target, { request, socket, head }) => {
-    const [path, query] = split(request);
+    const { path, query } = requestTarget(request);
     const signal = abortWhenClosed(socket);
     const peer = await proxy.forwardWebSocket(target, {
       path,
@@ -56,8 +54,8 @@ export function forwardTargets(adapter: MicroclusterAdapter, proxy: TargetProxy)
 
 /** Uses a callback, because a promise would slow down every request that is not forwarded. */
 const bufferIfForwarded: preParsingHookHandler = (request, _reply, payload, done) => {
-  const isProxied = requestContext(request).trusted && targetOf(request.raw) !== '';
-  if (isProxied) void bufferPayload(request, payload, done);
+  const target = mayForward(requestContext(request)) && targetIn(requestTarget(request.raw).query);
+  if (target) void bufferPayload(request, payload, done);
   else done(null, payload);
 };
 
@@ -80,7 +78,13 @@ async function bufferPayload(
 /** Creates the `FORWARD_TO_TARGET` function, which the interceptor of `@ProxyTarget()` calls. */
 export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
   return async (target, request, reply, body) => {
-    const [path, query] = split(request.raw);
+    const { path, query } = requestTarget(request.raw);
+    if (!mayForward(requestContext(request))) {
+      // Throw Nest's exception, which the filters of a public server expect.
+      const cause = wrongMemberError(query, proxy.ownName);
+      if (cause !== undefined) throw new BadRequestException(cause.message, { cause });
+      return false;
+    }
     const { method, headers } = request;
     const signal = abortWhenEnded(reply);
     const report = protectedRequestOf(request)?.startHandler();
@@ -98,12 +102,6 @@ export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
     }
     return true;
   };
-}
-
-function split(request: IncomingMessage): [string, string] {
-  const url = request.url ?? '/';
-  const mark = url.indexOf('?');
-  return mark < 0 ? [url, ''] : [url.slice(0, mark), url.slice(mark + 1)];
 }
 
 function abortWhenClosed(socket: Duplex): AbortSignal {

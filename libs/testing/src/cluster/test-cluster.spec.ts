@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { Module } from '@nestjs/common';
-import { ClusterState, MicroclusterModule } from '@microcluster/nest';
+import { Controller, Get, Module } from '@nestjs/common';
+import { ClusterState, CoreApi, MicroclusterModule } from '@microcluster/nest';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { ItemsAppModule, KeyGuard } from '../items.fixture.js';
 import { TestCluster } from './index.js';
@@ -20,6 +20,32 @@ function silence(): () => string {
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   return () => write.mock.calls.map(([text]) => String(text)).join('');
 }
+
+it('fails to start an application with a route that is more open than it declares', async () => {
+  silence();
+  @CoreApi()
+  class Internal {}
+  @Controller()
+  class Storage extends Internal {
+    @Get('keys') keys() {}
+  }
+  const servers = { web: { public: true } };
+  @Module({
+    imports: [MicroclusterModule.forRoot({ version: '1', servers })],
+    controllers: [Storage],
+  })
+  class Application {}
+
+  const failing = TestCluster.create(
+    ({ stateDir }) => {
+      kept.push(path.dirname(stateDir));
+      return Application;
+    },
+    { members: 1 },
+  );
+
+  await expect(failing).rejects.toThrow('Storage.keys() does not inherit');
+});
 
 describe('a module for each member', () => {
   it('is created by a function, with separate settings for each member', async () => {

@@ -9,7 +9,7 @@ import type { RunningHooks } from './running-hooks.js';
  * request from one of this member's cluster hooks is the exception, and may use the database whenever that hook may.
  */
 export function applicationView(
-  view: DaemonView & { readonly isApplicationStarting: boolean },
+  view: DaemonView & { name(): string; readonly isApplicationStarting: boolean },
   hooks: Pick<LifecycleHookGate, 'runRequest'>,
   running: Pick<RunningHooks, 'has'>,
 ): DaemonView {
@@ -21,6 +21,7 @@ export function applicationView(
         : view.databaseStatus(hookCall),
     runRequest: (response, handle, hookCall) =>
       hooks.runRequest(response, handle, { hasPriority: running.has(hookCall) }),
+    name: () => view.name(),
     address: () => view.address(),
     trustedMember: (fingerprint) => view.trustedMember(fingerprint),
     preInitTrustsEverybody: () => view.preInitTrustsEverybody(),

@@ -48,7 +48,7 @@ const RESET_WAIT_MS = 10_000;
 export interface DaemonDeps extends StartupRetryDeps {
   readonly args: Pick<ParsedDaemonArgs, 'socketGroup' | 'drainConnectionsTimeout'>;
   readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close' | 'removalMark'>;
-  readonly identity: Pick<MemberIdentity, 'address' | 'hasCluster'>;
+  readonly identity: Pick<MemberIdentity, 'name' | 'address' | 'hasCluster'>;
   readonly trust: Pick<TrustStore, 'byFingerprint' | 'close'>;
   readonly listeners: Pick<ListenerSet, 'openUnix' | 'waitForRequests' | 'closeAll'>;
   /** All listeners other than the control socket and the Core API's. */
@@ -150,6 +150,10 @@ export class Daemon implements DaemonView {
     const status = this.deps.lifecycle.databaseStatus();
     const isEarly = status.isOpenToHooks === true && this.deps.runningHooks.has(hookCall);
     return isEarly ? databaseStatus({ name: 'ready' }) : status;
+  }
+
+  name(): string {
+    return this.deps.identity.name;
   }
 
   address(): string {

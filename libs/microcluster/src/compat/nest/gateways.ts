@@ -7,8 +7,12 @@ import { requireApi, requireMethods } from '../require-api.js';
 const GATEWAY_METADATA = 'websockets:is_gateway';
 const GATEWAY_OPTIONS = 'websockets:gateway_options';
 const PORT_METADATA = 'port';
-/** The metadata key of `@SubscribeMessage()`. Only a warning depends on it, so it is not checked. */
+/** The metadata keys of `@SubscribeMessage()` and `@WebSocketServer()`. `access-validator.spec.ts` pins them. */
 const MESSAGE_MAPPING_METADATA = 'websockets:message_mapping';
+const SERVER_METADATA = 'websockets:is_socket';
+
+/** The path of each gateway's server, which a custom WebSocket adapter may have chosen. */
+const servedPaths = new WeakMap<object, string>();
 
 /** A gateway that shares the application's HTTP server. */
 export interface Gateway {
@@ -55,9 +59,29 @@ export function findGateways(discovery: DiscoveryService, config: ApplicationCon
   return providerClasses(discovery)
     .filter((type) => isGateway(type) && !hasDedicatedPort(type))
     .map((type) => {
-      const path = gatewayOptions(type).path ?? (isSocketIo ? '/socket.io' : '/');
-      return { type, path, isSocketIo };
+      const declared = gatewayOptions(type).path ?? (isSocketIo ? '/socket.io' : '/');
+      return { type, path: servedPaths.get(type) ?? declared, isSocketIo };
     });
+}
+
+/** Makes Nest report the server of each gateway, as it does to a `@WebSocketServer()`. Call this before `app.init()`. */
+export function observeGatewayPaths(discovery: DiscoveryService): void {
+  const key = 'microclusterGatewayServer';
+  for (const { prototype } of providerClasses(discovery).filter((type) => isGateway(type))) {
+    Reflect.defineMetadata(SERVER_METADATA, true, prototype, key);
+    Object.defineProperty(prototype, key, {
+      enumerable: true,
+      configurable: true,
+      set: recordPath,
+    });
+  }
+}
+
+/** @param given a server of `ws`, or a server or a namespace of Socket.IO */
+function recordPath(this: object, given: { server?: unknown; path?: unknown } | undefined): void {
+  const server = Object(given?.path === undefined ? given?.server : given);
+  const path: unknown = typeof server.path === 'function' ? server.path() : server.path;
+  if (typeof path === 'string') servedPaths.set(this.constructor, path);
 }
 
 /**

@@ -40,6 +40,11 @@ export function guardsOn(target: object): readonly object[] {
   return Reflect.getMetadata(commonKeys.GUARDS_METADATA, target) ?? [];
 }
 
+/** Whether a decorator other than `@UseGuards()` has marked the method, as every library does with its handlers. */
+export function mayBeHandler(method: object): boolean {
+  return Reflect.getMetadataKeys(method).some((key) => key !== commonKeys.GUARDS_METADATA);
+}
+
 /** Adds `entries` to the `@RouteConfig()` of `handler`, which Nest passes to Fastify. */
 export function extendRouteConfig(handler: object, entries: object): void {
   const config = { ...routeConfigOf(handler), ...entries };

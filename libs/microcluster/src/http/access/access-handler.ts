@@ -6,6 +6,9 @@ import { rejectCaller } from './guards.js';
 import { callerOf } from './parameter-decorators.js';
 import type { RequestContext } from './request-context.js';
 
+const HANDLERS = Symbol.for('@microcluster/nest/access-handlers');
+const CLASS = 'constructor';
+
 /** Decides whether the caller may make a request. Return `false` for a 403 response, or throw any exception. */
 export type AccessCheck = (
   caller: RequestContext,
@@ -24,9 +27,17 @@ export type AccessCheck = (
 export function AccessHandler(
   ...handlers: readonly (AccessCheck | Type<CanActivate>)[]
 ): ClassDecorator & MethodDecorator {
-  return UseGuards(
-    ...handlers.map((handler) => (isGuard(handler) ? handler : new AccessCheckGuard(handler))),
-  );
+  const guards = handlers.map((check) => (isGuard(check) ? check : new AccessCheckGuard(check)));
+  return (target: object, key?: string | symbol, descriptor?: PropertyDescriptor) => {
+    // This copy stays if the method is replaced, which the startup then notices.
+    Reflect.defineMetadata(HANDLERS, guards, target, key ?? CLASS);
+    Reflect.apply(UseGuards(...guards), undefined, [target, key, descriptor]);
+  };
+}
+
+/** The guards of the last `@AccessHandler()` on a class, or on the method `key` of a prototype. */
+export function accessHandlersOn(target: object, key: string | symbol = CLASS): readonly object[] {
+  return Reflect.getMetadata(HANDLERS, target, key) ?? [];
 }
 
 class AccessCheckGuard implements CanActivate {

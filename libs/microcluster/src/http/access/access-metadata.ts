@@ -6,6 +6,7 @@ import { identifyController } from './controller-identity.js';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from './listener-names.js';
 
 const PLACEMENT = Symbol.for('@microcluster/nest/placement');
+const OWN_SERVERS = Symbol.for('@microcluster/nest/own-servers');
 const FLAGS = Symbol.for('@microcluster/nest/access-flags');
 
 /** The listeners that serve a controller. */
@@ -34,6 +35,12 @@ export interface AccessFlags {
 export function addPlacement(target: object, addition: Placement): void {
   identifyController(target);
   Reflect.defineMetadata(PLACEMENT, mergePlacements(placementOn(target), addition), target);
+  Reflect.defineMetadata(OWN_SERVERS, ownServersOn(target).concat(addition.servers ?? []), target);
+}
+
+/** The servers that the decorators of a class name, without those of its base classes. */
+export function ownServersOn(target: object): readonly string[] {
+  return Reflect.getOwnMetadata(OWN_SERVERS, target) ?? [];
 }
 
 /** The combined placement from all decorators of a class. */

@@ -1,9 +1,5 @@
 /** Lets the adapter find the controller and method of each route that Nest registers. */
-import {
-  extendRouteConfig,
-  ownRouteHandlers,
-  routeConfigOf,
-} from '../../compat/nest/route-metadata.js';
+import { extendRouteConfig, ownRouteHandlers } from '../../compat/nest/route-metadata.js';
 
 const ORIGIN = Symbol.for('@microcluster/nest/route-origin');
 
@@ -32,9 +28,4 @@ export function identifyController(controller: object): void {
 export function routeOriginIn(config: object | undefined): RouteOrigin | undefined {
   const origin: unknown = config === undefined ? undefined : Reflect.get(config, ORIGIN);
   return origin instanceof RouteOrigin ? origin : undefined;
-}
-
-/** Whether a route handler gets the placement of a class. One that a subclass adds needs a decorator on that subclass. */
-export function isIdentified(handler: object): boolean {
-  return routeOriginIn(routeConfigOf(handler)) !== undefined;
 }

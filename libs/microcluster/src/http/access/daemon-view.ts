@@ -30,6 +30,8 @@ export interface DaemonView {
    * @param hookCall identifies the hook that has sent the request, if any
    */
   databaseStatus(hookCall?: string): DatabaseView;
+  /** This member's name. Without it, every `?target=` names another member. */
+  name?(): string;
   /** This daemon's `ip:port`. Empty before initialization. */
   address(): string;
   /** The trusted member whose certificate has this fingerprint (lowercase hex SHA-256 of the DER), if any. */

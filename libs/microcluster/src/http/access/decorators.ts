@@ -100,7 +100,7 @@ export function AllowedDuringOverload(): ClassDecorator & MethodDecorator {
 /**
  * Forwards a trusted request with `?target=<member>` to the same path on that member's Core API listener (protocol.md,
  * "Forwarding"). The controller's guards run on this member before forwarding. Its pipes and handler run on the target.
- * On a gateway, the whole connection is forwarded.
+ * On a gateway, the whole connection is forwarded. Any other caller gets 400 for a request to another member.
  */
 export function ProxyTarget(): ClassDecorator & MethodDecorator {
   return applyDecorators(flag({ proxyTarget: true }), UseInterceptors(ProxyTargetInterceptor));

@@ -13,11 +13,11 @@ import {
 } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { from, mergeMap, of, type Observable } from 'rxjs';
-import { requestContext } from './request-context.js';
+import { targetIn } from './forwarding.js';
 
 /**
  * Forwards one request to the member named `target`, and sends its response. Resolves with `false` if the target is this
- * member.
+ * member, and rejects with 400 if the caller may not have a request forwarded.
  */
 export type ForwardToTarget = (
   target: string,
@@ -36,12 +36,6 @@ export function keepBody(request: IncomingMessage, body: Buffer): void {
   bodies.set(request, body);
 }
 
-/** The member named in a request's `?target=`, or an empty string. */
-export function targetOf(request: IncomingMessage): string {
-  const [, query = ''] = (request.url ?? '').split('?', 2);
-  return new URLSearchParams(query).get('target') ?? '';
-}
-
 @Injectable()
 export class ProxyTargetInterceptor implements NestInterceptor {
   constructor(
@@ -53,11 +47,9 @@ export class ProxyTargetInterceptor implements NestInterceptor {
     if (context.getType() !== 'http') return next.handle();
     const http = context.switchToHttp();
     const request = http.getRequest<FastifyRequest>();
-    const target = targetOf(request.raw);
+    const target = targetIn(/\?(.*)/s.exec(request.url)?.[1] ?? '');
     const { forward } = this;
-    if (forward === undefined || target === '' || !requestContext(request).trusted) {
-      return next.handle();
-    }
+    if (forward === undefined || target === '') return next.handle();
     const body = bodies.get(request.raw) ?? Buffer.alloc(0);
     const reply = http.getResponse<FastifyReply>();
     // The outer interceptors get no result, because they have already transformed it on the target.

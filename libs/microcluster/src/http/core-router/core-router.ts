@@ -13,6 +13,7 @@ import {
 } from '../../protocol/raw-response.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
+import { mayForward, targetIn, wrongMemberError } from '../access/forwarding.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import type { RequestContext } from '../access/request-context.js';
 import type { Authorizer } from '../authorization/authorizer.js';
@@ -81,7 +82,7 @@ export class CoreRouter {
   }
 
   /**
-   * Checks whether a request may reach its handler, without running the handler.
+   * Checks whether an upgrade may reach its handler. It is never forwarded.
    *
    * @throws MicroclusterError with the status and message of the first check that failed
    */
@@ -93,6 +94,7 @@ export class CoreRouter {
   ): Omit<Found, 'hasHandler'> {
     const found = this.find(method, target.path, context.listener);
     this.decide(method, found, context, view);
+    requireLocal(target.query, view);
     return found;
   }
 
@@ -143,6 +145,11 @@ export class CoreRouter {
         this.decide(method, found, context, view, hookCallOf(request));
         access.adopt(request, context);
       }
+      // The management server names the actor to the target, which checks the scope again.
+      const hasActor = context.listener === MANAGEMENT_LISTENER && access.actor !== undefined;
+      const forwards = route.rule.proxyTarget && (hasActor || mayForward(context));
+      const proxy = forwards ? this.proxy : undefined;
+      if (proxy === undefined) requireLocal(target.query, view);
       const rawBody = route.streamsBody
         ? Buffer.alloc(0)
         : await readBody(request, route.maxBodyBytes);
@@ -164,7 +171,7 @@ export class CoreRouter {
         },
       };
       access.recordForwarding(coreRequest);
-      const result = await this.run(route, coreRequest, access);
+      const result = await this.run(route, coreRequest, access, proxy);
       // Record first, so that a client never has a result that the audit log lacks.
       await access.record(resultOf(result));
       if (result instanceof RawReply) await sendRaw(response, result);
@@ -180,12 +187,12 @@ export class CoreRouter {
     route: CoreRouteDefinition,
     request: CoreRequest,
     access: RequestAccess,
+    proxy: ProxyRequest | undefined,
   ): Promise<unknown> {
-    const target = request.query.get('target') ?? '';
-    const mayProxy = request.context.trusted || request.actor.kind !== 'anonymous';
-    if (route.rule.proxyTarget && target !== '' && mayProxy && this.proxy) {
+    const target = targetIn(request.query);
+    if (proxy !== undefined && target !== '') {
       const headers = access.headersToForward(request.headers);
-      const proxied = await this.proxy(target, { ...request, headers });
+      const proxied = await proxy(target, { ...request, headers });
       if (proxied !== undefined) {
         // The target has recorded the change if it was told the actor, which needs a scope.
         if (route.scope !== undefined && proxied.status < 400) request.audit(false);
@@ -249,6 +256,11 @@ export class CoreRouter {
       }
     }
   }
+}
+
+function requireLocal(query: string, view: DaemonView): void {
+  const error = wrongMemberError(query, view.name?.());
+  if (error !== undefined) throw error;
 }
 
 /** A forwarded response has the code of its error in a header. */

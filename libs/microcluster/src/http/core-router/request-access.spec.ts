@@ -77,9 +77,9 @@ describe('a member that forwards a request', () => {
 
 it.each([
   ['a member', { proxyTarget: true }, MEMBER, 'forwarded'],
-  ['a route that does not allow it', {}, MEMBER, 'c2'],
-  ['an untrusted client', { proxyTarget: true, allowUntrusted: true }, UNTRUSTED, 'anonymous'],
-  ['a public management route', { proxyTarget: true, scope: 'public' }, MANAGEMENT, 'anonymous'],
+  ['a route that does not allow it', {}, MEMBER, 400],
+  ['an untrusted client', { proxyTarget: true, allowUntrusted: true }, UNTRUSTED, 400],
+  ['a public management route', { proxyTarget: true, scope: 'public' }, MANAGEMENT, 400],
 ])('decides about ?target= for %s', async (_name, options, listener, result) => {
   expect(await serve(options).call(listener, { query: { target: 'c3' } })).toBe(result);
 });

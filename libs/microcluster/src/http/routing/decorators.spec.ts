@@ -179,8 +179,8 @@ describe('access decorators', () => {
     });
     expect(await send(unix, '/class?target=c3')).toEqual([200, 'from c3']);
     expect(await send(member, '/method/to?target=c4')).toEqual([200, 'from c4']);
-    expect(await send(untrusted, '/method/to?target=c4')).toEqual([200, 'here']);
-    expect(await send(unix, '/method/not?target=c4')).toEqual([200, 'here']);
+    expect(await send(untrusted, '/method/to?target=c4')).toEqual([400, expect.any(String)]);
+    expect(await send(unix, '/method/not?target=c4')).toEqual([400, expect.any(String)]);
     expect(await send(unix, '/class/rejected?target=c4')).toEqual([403, 'not authorized']);
     expect(forwarded).toEqual(['c3', 'c4']);
   });

@@ -16,11 +16,8 @@ import {
   ownRouteHandlers,
   requestMethodOf,
 } from '../../compat/nest/route-metadata.js';
-import type { EventLogger } from '../../errors/log-events.js';
 import { PUBLIC } from '../../protocol/scopes.js';
 import { flagsOn } from '../access/access-metadata.js';
-import { targetOf } from '../access/proxy-target.interceptor.js';
-import { requestContext } from '../access/request-context.js';
 import type { Authorizer } from '../authorization/authorizer.js';
 import { isSafeMethod } from '../listeners/request-observer.js';
 import { ProtectedRequest, protectedRequestOf, type Requirement } from './protected-request.js';
@@ -38,8 +35,6 @@ interface Protection {
 export interface ProtectRoutesDeps {
   readonly controllers: readonly Type[];
   readonly authorizer: Authorizer;
-  readonly identity: { readonly name: string };
-  readonly logger: Pick<EventLogger, 'warn'>;
 }
 
 /** Call it before Nest registers the routes. Other routes get no hook, and so cost nothing. */
@@ -51,7 +46,7 @@ export function protectRoutes(instance: FastifyInstance, deps: ProtectRoutesDeps
   instance.addHook('onRoute', (route) => {
     const protection: Protection | undefined = Reflect.get(route.config ?? {}, PROTECTION);
     if (protection === undefined) return;
-    authenticateEarly(route, protection, deps);
+    authenticateEarly(route, protection.requirement, deps.authorizer);
     if (protection.isAudited) observeResponse(route, protection);
   });
 }
@@ -76,23 +71,13 @@ function markRoute(controller: Type, handler: object): void {
 /** Authenticates after middleware and the check for an overload, and before the body is read. */
 function authenticateEarly(
   route: RouteOptions,
-  { requirement, proxyTarget }: Protection,
-  { authorizer, identity, logger }: ProtectRoutesDeps,
+  requirement: Requirement,
+  authorizer: Authorizer,
 ): void {
-  let hasWarned = !proxyTarget;
-  const warnAboutTarget = (request: FastifyRequest): void => {
-    const isIgnored = !['', identity.name].includes(targetOf(request.raw));
-    if (!isIgnored || requestContext(request).trusted) return;
-    hasWarned = true;
-    logger.warn({ event: 'target-ignored', route: `${request.method} ${route.url}` });
-  };
-  route.preParsing = [route.preParsing ?? []].flat().concat((request, reply, payload, done) => {
+  route.preParsing = [route.preParsing ?? []].flat().concat((_request, reply, payload, done) => {
     if (reply.raw.destroyed) return done(null, payload);
     const current = new ProtectedRequest(authorizer, reply, requirement);
-    return void current.authenticate().finally(() => {
-      if (!hasWarned && current.actor !== undefined) warnAboutTarget(request);
-      done(null, payload);
-    });
+    return void current.authenticate().finally(() => done(null, payload));
   });
 }
 
@@ -109,7 +94,8 @@ function observeResponse(route: RouteOptions, { proxyTarget }: Protection): void
   });
 }
 
-const LAST_GUARD: CanActivate = {
+/** Admits every request. */
+export const LAST_GUARD: CanActivate = {
   async canActivate(context) {
     await requestIn(context)?.passGuards();
     return true;

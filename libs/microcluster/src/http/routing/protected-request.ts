@@ -10,7 +10,7 @@ import { ERROR_CODE_HEADER, ERROR_REASON_HEADER } from '../../protocol/raw-respo
 import { clientIpIn } from '../../protocol/trusted-proxies.js';
 import { withIdentity, type IdentifiedActor } from '../access/actor.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
-import { targetOf } from '../access/proxy-target.interceptor.js';
+import { mayForward, targetIn } from '../access/forwarding.js';
 import { requestContext } from '../access/request-context.js';
 import type { AuditOutcome } from '../authorization/audit-log.js';
 import type { Authorizer } from '../authorization/authorizer.js';
@@ -155,8 +155,8 @@ export class ProtectedRequest {
 
   private openEntry(): void {
     const { request } = this.reply;
-    const mayForward = requestContext(request).trusted && ruleOfRequest(request).proxyTarget;
-    const target = mayForward ? targetOf(request.raw) : '';
+    const forwards = mayForward(requestContext(request)) && ruleOfRequest(request).proxyTarget;
+    const target = forwards ? targetIn(requestTarget(request.raw).query) : '';
     this.hasEntry = this.access.open(target === '' ? undefined : { detail: `on member ${target}` });
     if (!this.hasEntry) return;
     this.access.onClose = () => {

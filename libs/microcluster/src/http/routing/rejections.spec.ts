@@ -210,15 +210,19 @@ describe('a daemon', () => {
   });
 
   it.each([
-    ['/proxied', 'memberPair', 1],
-    ['/proxied', 'untrustedPair', 0],
-    ['/open', 'memberPair', 0],
-  ])('forwards a WebSocket for %s with the %s %i times', async (path, pair, count) => {
+    ['/proxied', 'memberPair', 1, 101],
+    ['/proxied', 'untrustedPair', 0, 400],
+    ['/open', 'memberPair', 0, 400],
+  ])('forwards a WebSocket for %s with the %s %i times', async (path, pair, count, status) => {
     const forward = vi.fn<() => Promise<boolean>>(async () => false);
     daemon.adapter.setWebSocketProxy(forward);
     const url = `${path}/?EIO=4&transport=websocket&target=c3`;
-    expect(await statusOf('core', url, UPGRADE, daemon[pair])).toBe(101);
+    expect(await statusOf('core', url, UPGRADE, daemon[pair])).toBe(status);
     expect(forward).toHaveBeenCalledTimes(count);
+  });
+
+  it('rejects a long poll for another member', async () => {
+    expect(await statusOf('core', '/proxied/?EIO=4&transport=polling&target=c3')).toBe(400);
   });
 
   it.each([

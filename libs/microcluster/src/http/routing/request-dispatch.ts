@@ -6,6 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { witnessRejection } from '../../errors/witness-rejection.js';
 import { respondWithError, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
+import { wrongMemberError } from '../access/forwarding.js';
 import { recordHandshake } from '../access/gateway-clients.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { requestContext, setRequestContext } from '../access/request-context.js';
@@ -128,7 +129,10 @@ export class RequestDispatch {
     // 7. Offer the request to Socket.IO, if it is for a gateway that the caller may use.
     if (gateway !== undefined) {
       this.recordHandshake(request, listener);
-      const rejection = gateways.accessError(request, views.application);
+      // Only a WebSocket can be forwarded, and not a long poll.
+      const rejection =
+        gateways.accessError(request, views.application) ??
+        wrongMemberError(target.query, views.application.name?.());
       if (rejection === undefined) emitRequest(applicationServer, request, response);
       else respondWithError(response, rejection);
       return;

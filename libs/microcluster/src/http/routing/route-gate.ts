@@ -6,6 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CLOSED_RULE, type AccessRule } from '../access/access-rule.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
+import { mayForward, wrongMemberError } from '../access/forwarding.js';
 import { requestContext } from '../access/request-context.js';
 import { routeLabel } from '../listeners/request-observer.js';
 import { requestTarget } from '../listeners/request-target.js';
@@ -37,7 +38,8 @@ export class RouteGate {
       else void reply.code(503).header('connection', 'close').send(UNAVAILABLE);
       return;
     }
-    const error = this.accessErrorOf(request, access?.rule);
+    const rule = access?.rule;
+    const error = this.accessErrorOf(request, rule) ?? this.targetErrorOf(request, rule);
     if (error === undefined) this.admit(reply, done);
     else replyWithReport(reply, describeError(error));
   }
@@ -90,6 +92,14 @@ export class RouteGate {
       trusted,
     });
     return decision.allow ? undefined : decision.error;
+  }
+
+  private targetErrorOf(
+    request: FastifyRequest,
+    rule = CLOSED_RULE,
+  ): MicroclusterError | undefined {
+    if (rule.proxyTarget && mayForward(requestContext(request))) return undefined;
+    return wrongMemberError(requestTarget(request.raw).query, this.view().name?.());
   }
 
   private ruleOfOtherMethod(request: FastifyRequest, listener: string): AccessRule | undefined {

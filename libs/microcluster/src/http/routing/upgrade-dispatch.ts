@@ -11,14 +11,14 @@ import { respondDetached } from '../../compat/node/detached-response.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { respondWithError } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
-import { targetOf } from '../access/proxy-target.interceptor.js';
+import { mayForward, targetIn, wrongMemberError } from '../access/forwarding.js';
 import { requestContext } from '../access/request-context.js';
 import { callerOnClusterListener } from '../authorization/authorizer.js';
 import { defineCoreRoute } from '../core-router/core-route.js';
 import type { CoreRouter } from '../core-router/core-router.js';
 import { CoreUpgrades } from '../core-router/core-upgrades.js';
 import type { ListenerIdentity } from '../listeners/listener-identity.js';
-import { isCorePath, type RequestTarget } from '../listeners/request-target.js';
+import { isCorePath, requestTarget, type RequestTarget } from '../listeners/request-target.js';
 import {
   TUNNEL_PATH,
   checkTunnelHeaders,
@@ -186,14 +186,15 @@ export class UpgradeDispatch {
   /** Gateways know nothing about listeners or trust, so access is checked before they see the request. */
   private serveGateway(upgrade: Upgrade, gateway: GatewayRoute): void {
     const { request } = upgrade;
-    const rejection = this.deps.gateways.accessError(request, this.deps.views.application);
-    if (rejection !== undefined) {
-      reject(upgrade, rejection);
-      return;
-    }
-    const mayProxy = gateway.rule.proxyTarget && requestContext(request).trusted;
-    const member = mayProxy ? targetOf(request) : '';
-    if (member === '') this.emit(upgrade);
+    const view = this.deps.views.application;
+    const { query } = requestTarget(request);
+    const forwards = gateway.rule.proxyTarget && mayForward(requestContext(request));
+    const rejection =
+      this.deps.gateways.accessError(request, view) ??
+      (forwards ? undefined : wrongMemberError(query, view.name?.()));
+    const member = forwards ? targetIn(query) : '';
+    if (rejection !== undefined) reject(upgrade, rejection);
+    else if (member === '') this.emit(upgrade);
     else void this.proxyTo(member, upgrade);
   }
 

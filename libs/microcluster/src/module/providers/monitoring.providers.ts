@@ -185,8 +185,9 @@ export const MONITORING_PROVIDERS: Provider[] = [
       leader: LeaderProbe,
       virtualAddress: VirtualAddress,
       inherited: InheritedSockets,
+      identity: MemberIdentity,
     },
-    ({ args, metrics, health, leader, virtualAddress, inherited }) => {
+    ({ args, metrics, health, leader, virtualAddress, inherited, identity }) => {
       const probes = new Map<string, Probe>([
         [HOLDER_CHECK, () => virtualAddress.check()],
         ...RANK_CHECKS.map(
@@ -197,7 +198,8 @@ export const MONITORING_PROVIDERS: Provider[] = [
         ['/rolloutz', () => health.rollout()],
         ['/leaderz', () => leader.check()],
       ]);
-      return new MetricsListener(args.metrics.address, metrics, probes, inherited, args.logger);
+      const { address } = args.metrics;
+      return new MetricsListener(address, metrics, probes, inherited, args.logger, identity);
     },
   ),
 ];

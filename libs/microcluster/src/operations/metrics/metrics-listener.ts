@@ -6,9 +6,11 @@ import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { wrongMemberError } from '../../http/access/forwarding.js';
 import type { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
 import { listenOptionsOf } from '../../http/listeners/listen-address.js';
 import { serveInOrder } from '../../http/listeners/pipelining.js';
+import { requestTarget } from '../../http/listeners/request-target.js';
 import { Address } from '../../protocol/address.js';
 import type { Metrics } from './metrics.js';
 
@@ -38,6 +40,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
     private readonly probes: ReadonlyMap<string, Probe>,
     private readonly inherited: Pick<InheritedSockets, 'descriptorFor'>,
     private readonly logger: EventLogger,
+    private readonly identity: { readonly name: string },
   ) {}
 
   /** The bound address; `undefined` while the listener is closed. */
@@ -97,13 +100,15 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
   }
 
   private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [path = ''] = (request.url ?? '').split('?');
+    const { path, query } = requestTarget(request);
     const probe = this.probes.get(request.url ?? '') ?? this.probes.get(path);
     if (path !== PATH && probe === undefined) return end(response, 404, 'not found\n');
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       response.setHeader('Allow', 'GET, HEAD');
       return end(response, 405, 'method not allowed\n');
     }
+    const error = wrongMemberError(query, this.identity.name);
+    if (error !== undefined) return end(response, 400, `${error.message}\n`);
     if (probe !== undefined) {
       const { status } = await probe();
       return end(response, status === 'ok' ? 200 : 503, `${status}\n`);
