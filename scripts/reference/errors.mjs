@@ -116,7 +116,7 @@ ${table(
 Test for these with \`isDqliteError(error, code)\` from \`@microcluster/dqlite\`.
 
 - \`retry\` says what you can retry without applying a write twice: the \`statement\`, the whole \`transaction\`, the same work on the new leader (\`other-node\`), or \`none\`.
-- \`outcome\` says whether the failed request took effect: \`not-executed\` and \`rejected\` mean that it did not, and \`unknown\` means that it may have.
+- \`outcome\` says whether the failed request took effect: \`not-executed\` and \`rejected\` mean that it did not, \`unknown\` means that it may have, and \`committed\` means that it did.
 
 The table shows the defaults. Read both properties from the error, which can override them.
 

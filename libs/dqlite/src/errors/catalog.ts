@@ -18,8 +18,11 @@ export type RetryAdvice = 'statement' | 'transaction' | 'other-node' | 'none';
  * - `not-executed`: it had no effect and will have none.
  * - `unknown`: it may have been committed, or may still be.
  * - `rejected`: the database rejected it, so it had no effect.
+ * - `committed`: it took effect, and a later step failed.
+ *
+ * A later release can add an outcome. Treat one that you do not know as `unknown`.
  */
-export type ErrorOutcome = 'not-executed' | 'unknown' | 'rejected';
+export type ErrorOutcome = 'not-executed' | 'unknown' | 'rejected' | 'committed';
 
 interface CatalogEntry<Template extends string = string> {
   /** The whole message, including the hint. `{name}` is replaced by the parameter of that name. */
@@ -266,7 +269,7 @@ export const DQLITE_ERRORS = {
   FAILED_AFTER_COMMIT: entry(
     '{what} was committed, but a later step failed ({reason})',
     'none',
-    'unknown',
+    'committed',
     'do not retry it',
   ),
 } as const satisfies Record<string, CatalogEntry>;

@@ -45,7 +45,9 @@ describe('the catalog', () => {
   it.each(Object.entries(DQLITE_ERRORS))(
     '%s never advises a blind retry of an unknown outcome',
     (_, entry) => {
-      expect(entry.outcome === 'unknown' && entry.retry !== 'none').toBe(false);
+      expect(['unknown', 'committed'].includes(entry.outcome) && entry.retry !== 'none').toBe(
+        false,
+      );
     },
   );
 

@@ -1,6 +1,6 @@
 import { QueryFailedError } from 'typeorm';
 import { describe, expect, it } from 'vitest';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, errorAfterCommit } from '../errors/index.js';
 import { currentOptions } from './query-options.js';
 import { retryCalls } from './retry-calls.js';
 
@@ -26,6 +26,13 @@ function failingWith(...errors: readonly Error[]): () => Promise<number> {
 }
 
 describe('retryCalls', () => {
+  it('reports a committed attempt, although an earlier outcome was unknown', async () => {
+    const committed = errorAfterCommit('The batch', busy);
+    await expect(
+      retryCalls(failingWith(unknown, committed), { idempotent: true }, DEADLINE_MS),
+    ).rejects.toBe(committed);
+  });
+
   it.each([
     ['a DqliteError', busy],
     ['a QueryFailedError', failed(busy)],

@@ -109,7 +109,7 @@ describe.each(ENGINES)('an error on $name', (engine) => {
   it.each(COMMITTING)('says "%s was committed" after a failure of %s', async (subject, _, work) => {
     await expect(work(db)).rejects.toMatchObject({
       code: 'FAILED_AFTER_COMMIT',
-      outcome: 'unknown',
+      outcome: 'committed',
       retry: 'none',
       message: expect.stringMatching(
         `^${subject} was committed, but a later step failed \\((?!The \\w+ was)`,

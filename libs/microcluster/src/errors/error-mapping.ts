@@ -31,6 +31,7 @@ export const DEFECT_TEXT = 'Internal server error; see the log of this member fo
 const DQLITE_BRAND = Symbol.for('@microcluster/dqlite/error');
 
 const UNKNOWN = 'OUTCOME_UNKNOWN';
+const MAY_HAVE_WRITTEN = new Set<string | undefined>(['unknown', 'committed']);
 
 /** Errors that only a programmer can act on. */
 const PROGRAMMING_ERRORS = new Set(['TypeError', 'ReferenceError', 'RangeError', 'SyntaxError']);
@@ -75,11 +76,12 @@ export function messageOf(error: unknown): string {
 
 /**
  * The outermost database error or client error decides. Its causes are ignored, because the database client keeps an
- * unknown outcome as the cause even after it has verified that nothing was committed.
+ * unknown outcome as the cause even after it has verified that nothing was committed. An error after a commit interrupts the request,
+ * so the request as a whole has an unknown outcome too.
  */
 function hasUnknownOutcome(error: unknown): boolean {
   for (const cause of causesOf(error)) {
-    if (isDatabaseError(cause)) return stringProperty(cause, 'outcome') === 'unknown';
+    if (isDatabaseError(cause)) return MAY_HAVE_WRITTEN.has(stringProperty(cause, 'outcome'));
     if (isClientError(cause)) return cause.reason === UNKNOWN;
   }
   return false;

@@ -41,7 +41,7 @@ describe('a database error', () => {
         const wrapped = outer(inner(error));
         for (const report of [describeError(wrapped), describeUncaught(wrapped)]) {
           const isUnknown = report?.status === UNKNOWN.status && report.code === UNKNOWN.code;
-          expect(isUnknown).toBe(outcome === 'unknown');
+          expect(isUnknown).toBe(outcome === 'unknown' || outcome === 'committed');
         }
       }
     }

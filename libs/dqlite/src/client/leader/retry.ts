@@ -33,7 +33,7 @@ export function isRetryable(error: unknown, idempotent = false): error is Dqlite
  * nothing about an earlier attempt whose outcome is unknown. The application's own errors are passed on.
  */
 export function finalError(last: unknown, earlierUnknown: unknown): unknown {
-  return isDqliteError(last) ? (earlierUnknown ?? last) : last;
+  return isDqliteError(last) && last.outcome !== 'committed' ? (earlierUnknown ?? last) : last;
 }
 
 /**
