@@ -421,6 +421,7 @@ export class DqliteProcess implements NodeHost {
 }
 
 function checked(trust: TunnelTrust): TunnelTrust {
+  if ('strangers' in trust) throw new TypeError('Rename the option strangers to blockedAddresses');
   try {
     return new Trust(trust).source;
   } catch (cause) {

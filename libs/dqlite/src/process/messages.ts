@@ -257,7 +257,6 @@ function parseTrust(value: unknown): TunnelTrust {
     ...(fields['blockedAddresses'] !== undefined && {
       blockedAddresses: stringsIn(fields, 'blockedAddresses'),
     }),
-    ...(fields['strangers'] !== undefined && { strangers: stringsIn(fields, 'strangers') }),
     ...(fields['routes'] !== undefined && { routes: stringMapIn(fields, 'routes') }),
   };
 }
