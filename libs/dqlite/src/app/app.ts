@@ -15,10 +15,10 @@ import { holdClients } from './hold-clients.js';
 import { considersItselfLeader, leaderKnownTo, dialWithLocal } from './local-node.js';
 import { callLeader, type ClusterView } from './leader-session.js';
 import { DeclaredWeight } from './leadership/declared-weight.js';
-import { Leadership, leadership } from './leadership/leadership.js';
+import { Leadership } from './leadership/leadership.js';
 import type { MemberContext } from './member-context.js';
 import { MemberStore } from './member-store.js';
-import { NodeReplacement, nodeReplacement } from './node-replacement.js';
+import { NodeReplacement } from './node-replacement.js';
 import { OpenTransactions } from './open-transactions.js';
 import { resolveOptions, type DqliteAppOptions, type ResolvedOptions } from './options.js';
 import { retryTransient } from './retry-transient.js';
@@ -51,11 +51,14 @@ export type AppStatus = 'open' | 'removed' | 'closed';
  * removed.
  */
 export class DqliteApp {
+  /** @internal */
+  readonly leadership: Leadership;
+  /** @internal */
+  readonly nodeReplacement: NodeReplacement;
   readonly #context: MemberContext;
   readonly #dial: Dial;
   readonly #readiness = new Readiness();
   readonly #loop: BackgroundLoop;
-  readonly #leadership: Leadership;
   readonly #replica: Replica;
   readonly #replicaLoop: BackgroundLoop;
   readonly #clients: Set<DqliteClient>;
@@ -76,7 +79,7 @@ export class DqliteApp {
     this.#context = context;
     this.#clients = clients;
     this.#dial = dial;
-    nodeReplacement.attach(this, new NodeReplacement(context, () => this.#pause()));
+    this.nodeReplacement = new NodeReplacement(context, () => this.#pause());
     const servers = (): readonly NodeInfo[] => context.store.members;
     const onError = (error: unknown): void => context.emit({ type: 'round-failed', error });
     const retryDelayMs = 1000;
@@ -91,7 +94,7 @@ export class DqliteApp {
       joining: plan.joining,
       onReady: ({ role }) => {
         this.#replicaLoop.wake();
-        this.#leadership.start();
+        this.leadership.start();
         this.#readiness.resolve();
         context.emit({ type: 'ready', role });
       },
@@ -102,10 +105,12 @@ export class DqliteApp {
       retryDelayMs,
       onError,
     });
-    this.#leadership = leadership.attach(
-      this,
-      new Leadership({ context, clients, replica: this.#replica, roles: this.#loop }),
-    );
+    this.leadership = new Leadership({
+      context,
+      clients,
+      replica: this.#replica,
+      roles: this.#loop,
+    });
     this.#stopWatchingHost = context.options.host.onStatus((status, reason) => {
       context.weight.invalidate();
       if (status !== 'failed') return;
@@ -392,7 +397,7 @@ export class DqliteApp {
 
   async #stopAll(): Promise<void> {
     this.#stopWatchingHost();
-    await Promise.all([this.#leadership.close(), this.#loop.stop()]);
+    await Promise.all([this.leadership.close(), this.#loop.stop()]);
     this.#context.search.close();
     const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
     this.#replica.close();
@@ -453,7 +458,7 @@ export class DqliteApp {
 
   /** Pauses both loops that change the cluster, until the returned function is called. */
   async #pause(): Promise<() => void> {
-    const resumes = await Promise.all([this.#leadership.loop.pause(), this.#loop.pause()]);
+    const resumes = await Promise.all([this.leadership.loop.pause(), this.#loop.pause()]);
     return () => resumes.forEach((resume) => resume());
   }
 

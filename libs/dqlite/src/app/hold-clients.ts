@@ -2,7 +2,6 @@
 import { lockWrites } from '../client/client.js';
 import { Deadline } from '../client/deadline.js';
 import type { DqliteClient } from '../client/index.js';
-import { leaderPool } from '../client/leader/leader-pool.js';
 
 /**
  * How long to wait for work in flight. A lower value makes slow queries fail, and a higher one blocks other callers
@@ -40,17 +39,17 @@ export function drainClients(clients: Iterable<DqliteClient>): Promise<Resume> {
 /** Like {@link drainClients}, without the write lock, which the member that transfers leadership takes. */
 export function pauseReads(clients: Iterable<DqliteClient>): Promise<Resume> {
   const deadline = new Deadline({ deadlineMs: DRAIN_TIMEOUT_MS });
-  return allOrNone([...clients].map((client) => leaderPool.of(client).reserve(deadline)));
+  return allOrNone([...clients].map((client) => client.pool.reserve(deadline)));
 }
 
 /** Whether a call has already taken longer than a drain would wait. */
 export function hasLongCall(clients: Iterable<DqliteClient>): boolean {
-  return [...clients].some((client) => leaderPool.of(client).longestUseMs > DRAIN_TIMEOUT_MS);
+  return [...clients].some((client) => client.pool.longestUseMs > DRAIN_TIMEOUT_MS);
 }
 
 /** The clients that have opened their database. Holding an unused database would create it. */
 function used(clients: Iterable<DqliteClient>): DqliteClient[] {
-  return [...clients].filter((client) => leaderPool.of(client).hasOpenedDatabase);
+  return [...clients].filter((client) => client.pool.hasOpenedDatabase);
 }
 
 async function allOrNone(holds: readonly Promise<() => unknown>[]): Promise<Resume> {

@@ -1,11 +1,7 @@
 /** Replaces the node of an open app with one that has another ID. The app's clients keep using the leader. */
-import { InternalPart } from '../internal-part.js';
 import type { MemberContext } from './member-context.js';
 import type { ResolvedOptions } from './options.js';
 import { startNode } from './start-node.js';
-
-/** Of a `DqliteApp`. */
-export const nodeReplacement = new InternalPart<object, NodeReplacement>();
 
 export class NodeReplacement {
   /** @param pauseRounds keeps the app from reading and changing roles until the returned function is called */

@@ -33,7 +33,7 @@ import { Deadline, DEFAULT_DEADLINE_MS, type WaitOptions } from './deadline.js';
 import { CallRunner, type Call } from './leader/call-runner.js';
 import { LeaderConnector } from './leader/leader-connector.js';
 import { LeaderSearch } from './leader/leader-search.js';
-import { laneOf, LeaderPool, leaderPool } from './leader/leader-pool.js';
+import { laneOf, LeaderPool } from './leader/leader-pool.js';
 import { ReadBarrier } from './leader/read-barrier.js';
 import { DEFAULT_RETAINED_BYTES } from './leader/snapshot-watch.js';
 import type { StatementOptions } from './leader/statement-options.js';
@@ -42,7 +42,7 @@ import { localRead } from './local/read-options.js';
 import type { Replica } from './local/replica.js';
 import { PriorityLock } from './priority-lock.js';
 import { classify, classifyAll, type Statement } from './sql/statement.js';
-import { writeLoad } from './write-load.js';
+import type { WriteLoad } from './write-load.js';
 
 /** How long running calls may continue after `close()`. */
 const CLOSE_GRACE_MS = 2000;
@@ -52,7 +52,10 @@ export class DqliteClient {
   readonly database: string;
   /** Default timeout of a call, in milliseconds. */
   readonly deadlineMs: number;
-  readonly #pool: LeaderPool;
+  /** @internal */
+  readonly pool: LeaderPool;
+  /** @internal */
+  readonly writeLoad: () => WriteLoad;
   readonly #local: LocalPool;
   readonly #connector: LeaderConnector;
   /** Undefined if the client shares its member's search. */
@@ -79,7 +82,7 @@ export class DqliteClient {
     this.#connector = new LeaderConnector({ ...options, connection }, search);
     this.#barrier = new ReadBarrier({ dial: options.dial, deadlineMs: this.deadlineMs });
     this.#poolSize = options.poolSize ?? 8;
-    this.#pool = new LeaderPool({
+    this.pool = new LeaderPool({
       connector: this.#connector,
       search,
       database: this.database,
@@ -94,7 +97,6 @@ export class DqliteClient {
         maxRetainedBytes: options.maxRetainedBytes ?? DEFAULT_RETAINED_BYTES,
       },
     });
-    leaderPool.attach(this, this.#pool);
     this.#local = new LocalPool({
       replica,
       database: this.database,
@@ -104,17 +106,17 @@ export class DqliteClient {
     this.#calls = new CallRunner({
       local: this.#local,
       database: this.database,
-      pool: this.#pool,
+      pool: this.pool,
       connector: this.#connector,
       barrier: this.#barrier,
     });
     this.#writers = new PriorityLock(`Waiting to write to the database '${this.database}'`);
-    writeLoad.attach(this, () => ({
+    this.writeLoad = () => ({
       backlog: this.#writers.backlog,
       leaderConfirmedAt: search.confirmedAt,
       leaderChangedAt: search.changedAt,
-      writers: () => this.#pool.writers(),
-    }));
+      writers: () => this.pool.writers(),
+    });
     this.#usesGroupCommit = options.groupCommit === true;
     this.#group = new GroupCommit({
       writers: this.#writers,
@@ -125,7 +127,7 @@ export class DqliteClient {
     });
     this.#host = {
       local: this.#local,
-      pool: this.#pool,
+      pool: this.pool,
       writers: this.#writers,
       barrier: this.#barrier,
       deadlineMs: this.deadlineMs,
@@ -137,9 +139,9 @@ export class DqliteClient {
   get stats(): ClientStats {
     return {
       poolSize: this.#poolSize,
-      idleConnections: this.#pool.idle,
-      usedConnections: this.#pool.inUse,
-      waitingForConnection: this.#pool.waiting,
+      idleConnections: this.pool.idle,
+      usedConnections: this.pool.inUse,
+      waitingForConnection: this.pool.waiting,
       waitingWriters: this.#writers.waiting,
       ...this.#calls.counts,
       ...this.#local.counts,
@@ -273,7 +275,7 @@ export class DqliteClient {
     if (write) await this.#writers.acquire(deadline);
     try {
       const pooled = await this.#calls.attempts(deadline, options, () =>
-        this.#pool.acquire(deadline, laneOf(write, options.internal)),
+        this.pool.acquire(deadline, laneOf(write, options.internal)),
       );
       return new ClientLease(this.#host, pooled, write, options.internal, deadline);
     } catch (error) {
@@ -327,7 +329,7 @@ export class DqliteClient {
    */
   async hold(wait: WaitOptions): Promise<() => Promise<void>> {
     const deadline = this.#deadline(wait);
-    const resume = await this.#pool.reserve(deadline);
+    const resume = await this.pool.reserve(deadline);
     try {
       const unlock = await lockWrites(this, deadline);
       return async () => {
@@ -359,13 +361,13 @@ export class DqliteClient {
   async close(): Promise<void> {
     if (this.#closed === undefined) {
       this.#closed = new DqliteError('CLOSED', { what: `The client of '${this.database}'` });
-      this.#pool.close(this.#closed);
+      this.pool.close(this.#closed);
       this.#writers.close(this.#closed);
       this.#barrier.close(this.#closed);
       this.#ownSearch?.close();
     }
     const grace = new Deadline({ deadlineMs: CLOSE_GRACE_MS });
-    await Promise.all([this.#pool.drain(CLOSE_GRACE_MS), this.#local.close(this.#closed, grace)]);
+    await Promise.all([this.pool.drain(CLOSE_GRACE_MS), this.#local.close(this.#closed, grace)]);
   }
 
   /** Runs a statement in its own transaction. A write acquires the write lock first. */

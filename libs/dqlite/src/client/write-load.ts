@@ -1,5 +1,4 @@
 /** What a daemon needs to know about the writers of a database to detect an overload. */
-import { InternalPart } from '../internal-part.js';
 import type { Backlog } from './priority-lock.js';
 
 /** A call or a transaction that has the database's write lock, or that waits for it on the leader. */
@@ -22,6 +21,3 @@ export interface WriteLoad {
   /** The writers whose turn has come. */
   writers(): Writer[];
 }
-
-/** Of a `DqliteClient` or an `SqliteEngine`. */
-export const writeLoad = new InternalPart<object, () => WriteLoad>();

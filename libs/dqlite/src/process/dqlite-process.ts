@@ -24,7 +24,7 @@ import { AcceptedStreams } from './peers/accepted-streams.js';
 import { Backoff } from './backoff.js';
 import { DatabaseChild } from './database-child.js';
 import type { ParentWatch } from './messages.js';
-import { NodeStorage, nodeStorage } from './node-storage.js';
+import { NodeStorage } from './node-storage.js';
 import { StallWatch, type StallCause } from './stall-watch.js';
 import { StatusReport } from './status-report.js';
 import { Suspension } from './suspension.js';
@@ -94,10 +94,8 @@ interface Run {
  * stops gracefully if this process dies, and gives up leadership if this process hangs.
  */
 export class DqliteProcess implements NodeHost {
-  readonly #storage: NodeStorage = nodeStorage.attach(
-    this,
-    new NodeStorage(() => this.#run?.child),
-  );
+  /** @internal */
+  readonly storage: NodeStorage = new NodeStorage(() => this.#run?.child);
   readonly #watch: ParentWatch;
   readonly #lockWaitMs: number;
   readonly #stallTimeoutMs: number;
@@ -310,7 +308,7 @@ export class DqliteProcess implements NodeHost {
     const child = DatabaseChild.spawn((event) => {
       // libdqlite reports a file that it cannot create as an I/O error.
       const isShortage = event.kind === 'failed' && lacksInodes(run.options.directory);
-      this.#storage.record(isShortage ? { ...event, detail: INODE_SHORTAGE } : event);
+      this.storage.record(isShortage ? { ...event, detail: INODE_SHORTAGE } : event);
     });
     run.child = child;
     try {
@@ -346,7 +344,7 @@ export class DqliteProcess implements NodeHost {
     const deadline = performance.now() + this.#lockWaitMs;
     for (;;) {
       try {
-        const { reservedTables, reservedUpdates } = this.#storage;
+        const { reservedTables, reservedUpdates } = this.storage;
         await child.request(
           {
             type: 'start',
@@ -393,7 +391,7 @@ export class DqliteProcess implements NodeHost {
         ranMs = 0;
         this.#report.set('restarting', this.#crashOf(error));
         if (isDqliteError(error, 'STATE_FILES', 'NODE_START_FAILED'))
-          this.#storage.recordFailedStart(error);
+          this.storage.recordFailedStart(error);
       }
     }
   }

@@ -2,7 +2,6 @@
 import { EventEmitter } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { DqliteError } from '../errors/index.js';
-import { InternalPart } from '../internal-part.js';
 import { damageOf } from '../native/damage.js';
 import type { DataHash } from '../native/native-storage.js';
 import { sleep } from '../timers.js';
@@ -21,9 +20,6 @@ interface Events {
   /** The process has exited, and its files are too damaged for a restart. */
   damaged: [damage: string];
 }
-
-/** Of a `DqliteProcess`. */
-export const nodeStorage = new InternalPart<object, NodeStorage>();
 
 export class NodeStorage extends EventEmitter<Events> {
   /** The tables that may grow while the database is full. Set them before the node starts. */

@@ -1,6 +1,5 @@
 /** Tests a node without the daemon, which would stop it before the inodes run out. */
 import { expect, it, onTestFinished } from 'vitest';
-import { nodeStorage } from '../../src/process/node-storage.js';
 import { clientOf, startNode } from '../engine/nodes.fixture.js';
 import { CREATE, fill } from '../engine/stored-files.fixture.js';
 import { canInjectDiskFaults, FaultyDisk } from './faulty-disk.fixture.js';
@@ -11,7 +10,7 @@ it.runIf(canInjectDiskFaults)(
     const disk = await FaultyDisk.create(128);
     onTestFinished(() => disk[Symbol.asyncDispose]());
     const node = await startNode({ directory: disk.path });
-    const storage = nodeStorage.of(node.host);
+    const storage = node.host.storage;
     const client = clientOf([node], { deadlineMs: 5_000 });
     await client.exec(CREATE);
 

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { isMemoryShortage, rejectedGrowth } from '../../src/client/connection/server-failure.js';
 import type { DqliteClient } from '../../src/client/index.js';
-import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
 import {
   addVoter,
@@ -21,7 +20,7 @@ const insert = (rows: number) => `${numbers(rows)} INSERT INTO t (body) SELECT $
 const isFull = (error: unknown) => rejectedGrowth(error) !== undefined;
 
 const setMemory = ({ host }: TestNode, usable: number, allocatable = 0) =>
-  nodeStorage.of(host).setMemory(usable * MIB, timeLimit(WAIT.timeout), allocatable * MIB);
+  host.storage.setMemory(usable * MIB, timeLimit(WAIT.timeout), allocatable * MIB);
 
 const sizeInMib = async (client: DqliteClient) =>
   (Number(await valueOf(client, 'PRAGMA page_count')) * 4096) / MIB;

@@ -7,7 +7,6 @@ import { readSpace } from '../../src/native/file-system.js';
 import { temporaryDirectory } from '../../src/native/node.fixture.js';
 import { snapshotsOf } from '../../src/native/raft-files.js';
 import { canMount, SmallDisk } from '../../src/native/small-disk.fixture.js';
-import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';
 import { addVoter, clientOf, openUnrestricted, startNode, type TestNode } from './nodes.fixture.js';
@@ -32,7 +31,7 @@ function smallDisk(mebibytes: number): SmallDisk {
 }
 
 const setCapacity = ({ host }: TestNode, mebibytes: number) =>
-  nodeStorage.of(host).setCapacity(mebibytes * MIB, timeLimit(WAIT.timeout));
+  host.storage.setCapacity(mebibytes * MIB, timeLimit(WAIT.timeout));
 
 async function usageInMib(client: DqliteClient) {
   const usage = String(await valueOf(client, 'PRAGMA microcluster_disk_usage'));
@@ -144,7 +143,7 @@ describe.runIf(canMount)('on a tight disk', () => {
 
     await expect.poll(() => follower.crashes[0], WAIT).toContain('Not enough disk space');
     expect(disk.freeBytes).toBeGreaterThan(2 * MIB);
-    expect(nodeStorage.of(follower.host).lacksSpace).toBe(true);
+    expect(follower.host.storage.lacksSpace).toBe(true);
   });
 
   it('a rejected schema change leaves no connection with that schema', async () => {

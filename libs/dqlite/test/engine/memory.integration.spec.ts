@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 import { isMemoryShortage } from '../../src/client/connection/server-failure.js';
 import type { DqliteClient } from '../../src/client/index.js';
 import { snapshotsOf } from '../../src/native/raft-files.js';
-import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
 import {
   addVoter,
@@ -37,7 +36,7 @@ function watchPeak(node: TestNode, baseline = residentMib(node)): () => number {
 }
 
 const setMemory = ({ host }: TestNode, mebibytes: number) =>
-  nodeStorage.of(host).setMemory(mebibytes * MIB, timeLimit(WAIT.timeout));
+  host.storage.setMemory(mebibytes * MIB, timeLimit(WAIT.timeout));
 
 const untilSnapshot = (node: TestNode) =>
   expect.poll(() => snapshotIndexes(node), WAIT).not.toEqual([]);

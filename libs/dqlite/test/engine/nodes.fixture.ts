@@ -10,7 +10,6 @@ import { freeAddress, temporaryDirectory } from '../../src/native/node.fixture.j
 import { RawClient } from '../../src/native/raw-client.fixture.js';
 import type { NodeStartOptions } from '../../src/node-host.js';
 import { DqliteProcess } from '../../src/process/dqlite-process.js';
-import { nodeStorage } from '../../src/process/node-storage.js';
 import { dialTcp } from '../../src/transport/dial.js';
 
 export const DATABASE = 'test';
@@ -43,7 +42,7 @@ export async function startNode({
     transport: { kind: 'tcp' },
     ...options,
   } as const;
-  nodeStorage.of(host).reservedTables = reservedTables;
+  host.storage.reservedTables = reservedTables;
   const crashes: string[] = [];
   host.onStatus((status, reason) => {
     if (status === 'restarting') crashes.push(String(reason?.message));

@@ -10,7 +10,6 @@ import { LeaderConnector } from '../../src/client/index.js';
 import { describeLastEntry } from '../../src/native/last-entry.js';
 import { temporaryDirectory } from '../../src/native/node.fixture.js';
 import { oldestStoredIndex } from '../../src/native/oldest-entry.js';
-import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { dialTcp } from '../../src/transport/dial.js';
 import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';
@@ -36,7 +35,7 @@ async function nodeOnDisk(options: Parameters<typeof startNode>[0] = {}) {
   onTestFinished(() => disk[Symbol.asyncDispose]());
   const node = await startNode({ ...FAST, ...options, directory: disk.path });
   const replaced: string[] = [];
-  nodeStorage.of(node.host).on('replaced', (damage) => replaced.push(damage));
+  node.host.storage.on('replaced', (damage) => replaced.push(damage));
   onTestFinished(() => expect(replaced).toEqual([]));
   await (await open(node)).exec(CREATE);
   return { disk, node };
@@ -65,7 +64,7 @@ let markers = 0x6d61726b65720000n;
 /** Resolves when the follower has applied a new entry, with the same data as the leader. */
 async function expectEqualData(leader: TestNode, follower: TestNode): Promise<void> {
   const [marker, signal] = [(markers += 1n), timeLimit(60_000)];
-  const storages = [nodeStorage.of(leader.host), nodeStorage.of(follower.host)];
+  const storages = [leader.host.storage, follower.host.storage];
   for (const storage of storages) await storage.expectMarker(marker, signal);
   const bytes = Buffer.from(BigUint64Array.of(marker).buffer);
   await (await open(leader)).exec('INSERT INTO t VALUES (?)', [bytes]);

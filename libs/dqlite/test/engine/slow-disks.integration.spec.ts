@@ -1,6 +1,5 @@
 /** Tests writes that take longer than a hung disk may go unreported (docs/internals/storage.md). */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { nodeStorage } from '../../src/process/node-storage.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';
 import { addVoter, clientOf, connect, startNode, type TestNode } from './nodes.fixture.js';
@@ -21,7 +20,7 @@ async function createDisk(): Promise<FaultyDisk> {
 async function slowDown(disks: FaultyDisk[], nodes: TestNode[]): Promise<string[]> {
   const failures: string[] = [];
   for (const { id, host } of nodes) {
-    const storage = nodeStorage.of(host);
+    const storage = host.storage;
     storage.on('change', () => failures.push(`node ${id}: ${storage.failure}`));
   }
   for (const disk of disks) {
@@ -59,7 +58,7 @@ describe.runIf(canInjectDiskFaults)('a slow disk', () => {
     await fill(client, DATA_MIB);
     const takeSnapshot = async (): Promise<void> => {
       const before = Math.max(0, ...snapshotIndexes(leader));
-      await nodeStorage.of(leader.host).rewriteFiles(timeLimit(WAIT.timeout));
+      await leader.host.storage.rewriteFiles(timeLimit(WAIT.timeout));
       await client.exec('INSERT INTO t (body) VALUES (0)');
       await expect.poll(() => Math.max(...snapshotIndexes(leader)), WAIT).toBeGreaterThan(before);
     };
@@ -80,7 +79,7 @@ describe.runIf(canInjectDiskFaults)('a slow disk', () => {
     const node = await startNode({ directory: disk.path });
     const client = clientOf([node], { deadlineMs: WAIT.timeout });
     await client.exec(CREATE);
-    const storage = nodeStorage.of(node.host);
+    const storage = node.host.storage;
     await slowDown([disk], []);
     const { writtenBytes } = await disk.state();
     const insert = client.exec(LARGE_INSERT);

@@ -5,14 +5,13 @@ import { dialTcp } from '../../transport/dial.js';
 import { rolesOf, TestCluster, type TestMember } from '../app.fixture.js';
 import { Prober } from '../probe.js';
 import { UNFIT_WEIGHT, WITNESS_WEIGHT } from '../roles/index.js';
-import { leadership } from './leadership.js';
 
 const OPTIONS = { networkLatencyMs: 200 };
 
 /** Gives a member a policy that the test controls through the returned object. */
 function control({ app }: TestMember, preference?) {
   const state = { isUnfit: false, unfitPeers: [], rounds: 0, failures: [] };
-  leadership.of(app).use({
+  app.leadership.use({
     isUnfit() {
       state.rounds += 1;
       return state.isUnfit;

@@ -5,7 +5,6 @@ import type { DqliteClient } from '../../client/index.js';
 import { IdleConnections } from '../../client/leader/idle-connections.js';
 import { storesInTime } from '../../client/leader/replication.js';
 import type { Replica } from '../../client/local/replica.js';
-import { InternalPart } from '../../internal-part.js';
 import { timeLimit } from '../../time-limit.js';
 import { alignedMs, performance } from '../../timers.js';
 import type { NodeInfo } from '../../values.js';
@@ -26,9 +25,6 @@ const ROUND_TIMEOUT_MS = 30_000;
 /** A leader whose own disk was slow declares that for this long, so that it does not get the leadership back at once. */
 const SLOW_DISK_MS = 60_000;
 const MAX_BACKOFF_MS = { required: 60_000, optional: 600_000 };
-
-/** Of a `DqliteApp`. */
-export const leadership = new InternalPart<object, Leadership>();
 
 export interface LeadershipDeps {
   readonly context: MemberContext;

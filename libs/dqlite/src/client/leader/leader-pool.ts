@@ -2,7 +2,6 @@
 import { randomInt } from 'node:crypto';
 import { anySignal } from '../../any-signal.js';
 import { DqliteError } from '../../errors/index.js';
-import { InternalPart } from '../../internal-part.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
@@ -85,9 +84,6 @@ export interface LeaderPoolOptions {
   readonly onWritten: (call: Deadline, ms: number) => void;
   readonly snapshots: Omit<SnapshotWatchOptions, 'connections'>;
 }
-
-/** Of a `DqliteClient`. */
-export const leaderPool = new InternalPart<object, LeaderPool>();
 
 export class LeaderPool {
   readonly #connector: LeaderConnector;

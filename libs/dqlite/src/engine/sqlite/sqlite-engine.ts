@@ -8,7 +8,7 @@ import type { SqlBatchStatement } from '../../client/index.js';
 import { INTERNAL_CONNECTIONS } from '../../client/leader/leader-pool.js';
 import { NO_BACKLOG, PriorityLock } from '../../client/priority-lock.js';
 import { classify } from '../../client/sql/statement.js';
-import { writeLoad, type Writer } from '../../client/write-load.js';
+import type { WriteLoad, Writer } from '../../client/write-load.js';
 import { DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 import type { SqlParameter } from '../../values.js';
@@ -76,13 +76,15 @@ export class SqliteEngine implements SqlEngine {
     this.file = file;
     this.poolSize = poolSize;
     this.deadlineMs = deadlineMs;
-    writeLoad.attach(this, () => ({
-      backlog: this.database?.writeLock.backlog ?? NO_BACKLOG,
-      leaderConfirmedAt: Infinity,
-      leaderChangedAt: -Infinity,
-      writers: () => writersOf(this.database?.writeLock.holder),
-    }));
   }
+
+  /** @internal */
+  readonly writeLoad = (): WriteLoad => ({
+    backlog: this.database?.writeLock.backlog ?? NO_BACKLOG,
+    leaderConfirmedAt: Infinity,
+    leaderChangedAt: -Infinity,
+    writers: () => writersOf(this.database?.writeLock.holder),
+  });
 
   get isOpen(): boolean {
     return this.database !== undefined;

@@ -12,13 +12,9 @@ import {
   compactDatabase,
   dialPinned,
   LeaderConnector,
-  leadership,
-  nodeReplacement,
-  nodeStorage,
   readReplication,
   routeTo,
   watchLostPeer,
-  writeLoad,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -59,7 +55,7 @@ export async function openDqlite(
 ): Promise<DatabaseRuntime> {
   const host = new DqliteProcess({ stallTimeoutMs: args.timeouts.stall });
   logDatabaseProcess(host, args.logger);
-  const storage = nodeStorage.of(host);
+  const storage = host.storage;
   storage.reservedTables = [...TABLE_REGISTRY.names, ...(options.exemptFromMemoryLimit ?? [])];
   storage.reservedUpdates = options.exemptUpdates ?? [];
   storage.on('replaced', (damage) =>
@@ -129,7 +125,7 @@ export async function openDqlite(
   spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });
   layout = new SharedLayout({ args, app, sql });
   const { directory } = options;
-  guard.onLow(() => leadership.of(app).loop.wake());
+  guard.onLow(() => app.leadership.loop.wake());
   const fullDisk = handleFullDisk({
     directory,
     app,
@@ -163,15 +159,15 @@ export async function openDqlite(
     name: 'dqlite',
     node: {
       storage,
-      leadership: leadership.of(app),
-      pauseRoles: nodeReplacement.of(app).pauseRounds,
+      leadership: app.leadership,
+      pauseRoles: app.nodeReplacement.pauseRounds,
       replace(switchFiles, caller) {
         const signal = anySignal(caller, closing.signal);
         const settings = () => ({
           transport: { kind: 'tunnel', ...trust } as const,
           failureDomain,
         });
-        replacing = nodeReplacement.of(app).run(() => switchFiles(signal), settings, signal);
+        replacing = app.nodeReplacement.run(() => switchFiles(signal), settings, signal);
         return replacing;
       },
     },
@@ -185,7 +181,7 @@ export async function openDqlite(
       return host.stalls;
     },
     sql: guardedEngine(sql, { space: guard, growth: memory, capacity }),
-    writeLoad: writeLoad.of(client),
+    writeLoad: client.writeLoad,
     space: guard,
     capacity,
     async compact(signal) {

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { SqliteEngine, type NodeInfo } from '@microcluster/dqlite';
-import { writeLoad } from '@microcluster/dqlite/internal';
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -69,7 +68,7 @@ export function openSqlite(
     processId: undefined,
     nodeStatus: 'running',
     sql: guardedEngine(sql, { space: guard }),
-    writeLoad: writeLoad.of(sql),
+    writeLoad: sql.writeLoad,
     space: guard,
     ready: () => Promise.resolve(),
     leader: () => Promise.resolve(self.address),

@@ -10,7 +10,7 @@ import {
   type NodeTransport,
   type SqlEngine,
 } from '@microcluster/dqlite';
-import { nodeStorage, type NodeStorage } from '@microcluster/dqlite/internal';
+import type { NodeStorage } from '@microcluster/dqlite/internal';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { DATABASE_NAME } from './dqlite-runtime.js';
 import { allocatableMemory, usableMemory } from './memory-model.js';
@@ -70,7 +70,7 @@ export async function openStandaloneNode(
   const abandon = () => {
     host.suspend();
   };
-  const storage = nodeStorage.of(host);
+  const storage = host.storage;
   const limitMemory = async (caller: AbortSignal): Promise<void> => {
     // Without a measurement, the node has no limit, like that of a daemon.
     const memory = await processMemory(host.pid ?? process.pid).catch(() => undefined);
