@@ -2,7 +2,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestCluster } from '../../libs/dqlite/src/app/app.fixture.js';
 import type { DqliteClient, StatementOptions } from '../../libs/dqlite/src/client/index.js';
-import { IDLE_SNAPSHOT_MS } from '../../libs/dqlite/src/client/leader/snapshot-watch.js';
 import { isDebian } from '../support/debian-library.js';
 import { otherBuild } from '../support/other-build.js';
 
@@ -55,19 +54,5 @@ describe.runIf(isDebian)('under a leader on another build', () => {
     onTestFinished(() => void process.kill(pid, 'SIGCONT'));
 
     expect(await valueOf(clients[1])).toBe(0);
-  });
-
-  it('a client ends an idle read transaction, because the leader does not report what it retains', async () => {
-    const { members } = await start();
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    onTestFinished(() => void vi.useRealTimers());
-    const lease = await members[2].app.client('test').acquire();
-    await lease.begin('deferred');
-    await lease.query('SELECT n FROM counter');
-
-    await vi.advanceTimersByTimeAsync(IDLE_SNAPSHOT_MS + 1_000);
-
-    await expect(lease.query('SELECT 1')).rejects.toMatchObject({ code: 'SNAPSHOT_TOO_OLD' });
-    await lease.release();
   });
 });

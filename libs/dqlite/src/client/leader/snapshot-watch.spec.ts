@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';
 import type { DqliteClient } from '../client.js';
+import { DqliteConnection } from '../connection/connection.js';
 import { startCluster, type TestCluster } from '../node.fixture.js';
 import { IDLE_SNAPSHOT_MS } from './snapshot-watch.js';
 
@@ -18,6 +19,7 @@ beforeAll(async () => {
 });
 afterEach(() => {
   vi.useRealTimers();
+  vi.restoreAllMocks();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -76,5 +78,16 @@ it('keeps an idle read transaction while nothing is written', async () => {
   await vi.advanceTimersByTimeAsync(IDLE_SNAPSHOT_MS + 1_000);
 
   expect((await lease.query('SELECT 1')).rows).toEqual([[1]]);
+  await lease.release();
+});
+
+it('ends an idle read transaction on a leader that does not report what it retains', async () => {
+  vi.spyOn(DqliteConnection.prototype, 'hasPinnedEngine', 'get').mockReturnValue(false);
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const lease = await beginReading(cluster.client());
+
+  await vi.advanceTimersByTimeAsync(IDLE_SNAPSHOT_MS + 1_000);
+
+  await expect(lease.query('SELECT 1')).rejects.toMatchObject(TOO_OLD);
   await lease.release();
 });
