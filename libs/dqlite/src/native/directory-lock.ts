@@ -10,7 +10,7 @@ const LOCK_FILE = 'node.lock';
 /** `LOCK_EX | LOCK_NB`, on Linux and macOS. Their error numbers differ. */
 const LOCK_EX_NB = 2 | 4;
 
-/** Reserves a directory for one node. Old versions of libdqlite would run two nodes on the same files. */
+/** Reserves a directory for one node. */
 export class DirectoryLock {
   #fd: number | undefined;
 

@@ -33,9 +33,6 @@ export const SMALL_TRANSACTION_BYTES = 8 * MIB;
 /** The log has up to two snapshot intervals, each of which can be exceeded by a segment. */
 const LOG = { intervals: 2, databaseRatio: 4, minIntervalBytes: 16 * MIB, segmentBytes: 8 * MIB };
 
-/** A member of version 0.6 may run another build of libdqlite, which keeps more copies of a transaction. */
-const COPYING_ENGINE_FACTORS = { transaction: 4, compaction: 5 } as const;
-
 /** What a database process needs besides its databases and its log, including the pages of Node's executable. */
 const PROCESS_BYTES = 64 * MIB;
 /** Both processes of a member during a restore, for which an idle daemon must keep room. */
@@ -115,15 +112,6 @@ export function lacksMemory(
     reachable < database * MEMORY_FACTORS.database * hysteresis &&
     reusable < MIN_REUSABLE_BYTES * hysteresis
   );
-}
-
-/** The free memory that a member needs for an operation that writes `bytes` in one transaction. */
-export function freeMemoryFor(
-  operation: keyof typeof COPYING_ENGINE_FACTORS,
-  bytes: number,
-  movesPages: boolean,
-): number {
-  return bytes * (movesPages ? MEMORY_FACTORS : COPYING_ENGINE_FACTORS)[operation];
 }
 
 /** The free memory that a dry run needs for a copy with `data`. */

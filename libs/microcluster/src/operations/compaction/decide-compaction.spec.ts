@@ -31,15 +31,14 @@ describe('requireCompactable', () => {
     ],
     ['voter', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2, but only 239 MiB'],
     ['spare', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2'],
-    ['voter', { ...ROOMY, memory_available: 499 * MIB }, '500 MiB of memory on c2'],
-    ['voter', { ...ROOMY, moves_pages: true, memory_available: 349 * MIB }, '350 MiB of memory'],
+    ['voter', { ...ROOMY, memory_available: 349 * MIB }, '350 MiB of memory'],
   ] as const)('rejects a %s with %j', (role, storage, message) => {
     expect(withSecond(role, storage)).toThrow(message);
   });
 
   it.each([
     ['voter', 'offline'],
-    ['voter', { ...ROOMY, disk_free: 240 * MIB, memory_available: 500 * MIB }],
+    ['voter', { ...ROOMY, disk_free: 240 * MIB, memory_available: 350 * MIB }],
     ['spare', NO_COPY],
     ['stand-by', { ...ROOMY, disk_free: 0, memory_available: 0 }],
   ] as const)('accepts a %s with %j', (role, storage) => {

@@ -1,5 +1,5 @@
 /** Decides whether the members can take part in a compaction. Pure. */
-import { freeMemoryFor } from '../../database/engine/memory-model.js';
+import { MEMORY_FACTORS } from '../../database/engine/memory-model.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { needsRoom, type SurveyedMember } from '../resources/storage-survey.js';
 
@@ -32,8 +32,7 @@ export function requireCompactable(data: number, members: readonly CompactionMem
     if (typeof storage === 'string' || !needsRoom(role, storage, members)) continue;
     const kept = role === 'voter' && voters === 1 ? 0 : storage.disk_minimum * MINIMUM_FACTOR;
     requireRoom(name, 'disk space', storage.disk_free, data * DISK_FACTOR + kept);
-    const memory = freeMemoryFor('compaction', data, storage.moves_pages === true);
-    requireRoom(name, 'memory', storage.memory_available, memory);
+    requireRoom(name, 'memory', storage.memory_available, data * MEMORY_FACTORS.compaction);
   }
 }
 

@@ -48,9 +48,8 @@ const exposedKeySchema = goObject({
 const databaseProcessSchema = goObject({
   /** For example `libdqlite 1.18.7 (pinned)`. */
   library: textSchema,
+  /** Unused, but version 0.6 rejects a report without it. */
   data_loss_risks: z.array(textSchema),
-  /** The loader's error, if the pinned engine is installed, but cannot be loaded. */
-  pinned_engine_error: z.string().optional(),
   /** How long the process has been unresponsive; 0 while it responds. */
   unresponsive_seconds: countSchema,
   /** How long the leader has left the same committed entry unapplied. */

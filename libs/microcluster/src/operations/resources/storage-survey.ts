@@ -6,11 +6,7 @@ import type { Peers } from '../../cluster/peers/peers.js';
 import { readDatabaseSize, readMemoryUsage } from '../../database/engine/database-size.js';
 import { exhaustedBelow } from '../../database/engine/decide-space.js';
 import { LIBRARY_LABEL } from '../../database/engine/library-label.js';
-import {
-  freeMemoryFor,
-  MAX_TRANSACTION_BYTES,
-  MEMORY_FACTORS,
-} from '../../database/engine/memory-model.js';
+import { MAX_TRANSACTION_BYTES, MEMORY_FACTORS } from '../../database/engine/memory-model.js';
 import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
 import { MicroclusterClientError } from '../../errors/client-error.js';
@@ -29,6 +25,8 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 
 const REQUEST_TIMEOUT_MS = 5_000;
 const MIB = 2 ** 20;
+/** The copies of a transaction in an unpatched libdqlite, which a member of version 0.6 may run. */
+const UNPATCHED_COPIES = 4;
 
 export interface StorageSurveyDeps {
   readonly args: Pick<ParsedDaemonArgs, 'minimumFreeBytes'>;
@@ -154,8 +152,8 @@ export class StorageSurvey {
     const members = await this.all(signal);
     for (const { name, role, storage } of members) {
       if (typeof storage === 'string' || !needsRoom(role, storage, members)) continue;
-      const required = freeMemoryFor('transaction', bytes, storage.moves_pages === true);
-      requireFree(name, required, storage.memory_available);
+      const factor = storage.moves_pages === true ? MEMORY_FACTORS.transaction : UNPATCHED_COPIES;
+      requireFree(name, bytes * factor, storage.memory_available);
     }
     const limits =
       operation === 'restore' ? await readMemoryUsage(sql, { signal, priority: true }) : undefined;
