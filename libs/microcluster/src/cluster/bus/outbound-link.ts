@@ -6,7 +6,12 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isSmallCluster, scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { untraced } from '@microcluster/dqlite/internal/untraced';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
-import { clearInterval, setInterval, sleep } from '@microcluster/dqlite/internal/timers';
+import {
+  backoffDelay,
+  clearInterval,
+  setInterval,
+  sleep,
+} from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { WebSocket } from 'ws';
@@ -151,7 +156,7 @@ export class OutboundLink {
       const opened = await (limiter?.run(() => this.open()) ?? this.open());
       if (typeof opened === 'string') {
         this.state = opened;
-        retryMs = Math.min(2 * retryMs, LAST_RETRY_MS);
+        retryMs = backoffDelay(retryMs, LAST_RETRY_MS);
       } else {
         const isQuiet = await this.serve(opened);
         retryMs = FIRST_RETRY_MS;

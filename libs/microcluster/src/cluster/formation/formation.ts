@@ -2,6 +2,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
+import { backoffDelay } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { errorMessage } from '../../errors/causes.js';
@@ -221,7 +222,7 @@ export class Formation {
         repair: 'the daemon retries by itself',
       });
       this.failures += 1;
-      return Math.min(PAUSE_MS * 2 ** (this.failures - 1), LONGEST_PAUSE_MS);
+      return backoffDelay(PAUSE_MS, LONGEST_PAUSE_MS, this.failures - 1);
     }
   }
 
