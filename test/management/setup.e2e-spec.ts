@@ -249,7 +249,9 @@ describe('a join', () => {
     expect(await errorOf(misdirected)).toContain('belongs to another cluster');
     expect(await errorOf(await first.daemon.issueToken('C1'), 'C1')).toContain('has this name');
     await other.daemon.stop();
-    expect(await errorOf(foreign)).toContain(`for example at ${other.daemon.address}. Check`);
+    expect(await errorOf(foreign)).toContain(
+      `${other.daemon.address}: nothing listens there. Check`,
+    );
   });
 
   it('reports the cause of each failure, and succeeds with the same token afterwards', async () => {

@@ -29,6 +29,7 @@ it.each([
   ],
   ['This "core_cluster_members" entry already exists (same certificate)', 'delete server.crt'],
   ['CoreTokenRecord not found', 'microctl tokens list'],
+  ['1 join attempts were unsuccessful. Last error: Token expired', 'tokens add'],
 ])('appends a hint to %j', (text, hint) => {
   const advice = explainCommandError(new Error(text), true);
   expect(advice.startsWith(`${text}; `)).toBe(true);
@@ -61,6 +62,7 @@ it('explains a pipe in place of a file', () => {
 });
 
 it('leaves other messages unchanged', () => {
+  expect(explainCommandError(new Error('Token expired'), true)).toBe('Token expired');
   expect(explainCommandError(new Error('No leader was found; try again'), true)).toBe(
     'No leader was found; try again',
   );
@@ -76,6 +78,8 @@ it('takes the hint from the reason, whatever the message is', () => {
 it('does not repeat a hint that the message includes', () => {
   const error = specificError('CLOCKS_DIFFER', 'Not valid yet');
   expect(explainCommandError(error, true)).toBe('Not valid yet; check the clocks of both machines');
+  const taken = specificError('NAME_TAKEN', 'Taken');
+  expect(explainCommandError(taken, true)).toBe('Taken; join with another name');
 });
 
 it("does not add the TOKEN_NOT_FOUND hint to an older release's join error", () => {

@@ -8,6 +8,7 @@ import {
   type Reason,
   type SystemOperation,
 } from './problems.js';
+import type { ErrorReason } from './reasons.js';
 import { fillTemplate, type TemplateValues } from './template.js';
 
 const REASONS_BY_NAME: ReadonlyMap<string, Reason> = new Map(Object.entries(REASONS));
@@ -54,13 +55,19 @@ export function findSystemProblem(operation: SystemOperation, error: unknown): P
  * The outermost reason of `error` and its causes. Go daemons send no reason with most messages that
  * the protocol fixes, so those are identified by their text.
  */
-export function identifyReason(error: unknown): string | undefined {
+export function identifyReason(error: unknown): ErrorReason | undefined {
   for (const cause of causesOf(error)) {
     const reason = stringProperty(cause, 'reason');
-    if (reason !== undefined && REASONS_BY_NAME.has(reason)) return reason;
+    if (reason !== undefined && isReason(reason)) return reason;
   }
   const message = errorMessage(error);
-  return [...REASONS_BY_NAME].find(([, { fixedMessage }]) => fixedMessage?.test(message))?.[0];
+  return Object.keys(REASONS)
+    .filter(isReason)
+    .find((name) => findReason(name)?.fixedMessage?.test(message));
+}
+
+function isReason(name: string): name is ErrorReason {
+  return REASONS_BY_NAME.has(name);
 }
 
 /**
@@ -76,5 +83,6 @@ export function explainCommandError(error: unknown, isInteractive: boolean): str
     return explain(fileProblem, { path });
   }
   const reason = isInteractive ? findReason(identifyReason(error) ?? '') : undefined;
-  return reason?.fixedMessage === undefined ? message : `${message}; ${reason.hint}`;
+  const lacksHint = reason?.fixedMessage !== undefined && !message.includes(reason.hint);
+  return lacksHint ? `${message}; ${reason.hint}` : message;
 }

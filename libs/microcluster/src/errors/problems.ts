@@ -30,13 +30,24 @@ export interface Reason extends Problem {
   /** The error code that this reason usually refines. */
   readonly refines: MicroclusterErrorCode;
   /**
-   * Set if the Go protocol fixes the message. The message then cannot include the hint, so the CLI appends it. The
+   * Matches the message that the Go protocol fixes. That message cannot include the hint, so the CLI appends it. The
    * pattern identifies the problem in responses from Go daemons and older releases, which send no reason for it.
    */
   readonly fixedMessage?: RegExp;
+  /**
+   * What the setup page shows if a join fails for this reason. Its reader has a browser, but no shell. `{cause}` is the
+   * message of the failed request, without its hint.
+   */
+  readonly browser?: string;
   /** Set if the reason describes the responding daemon. A member does not forward it from a peer to its own caller. */
   readonly isLocal?: true;
 }
+
+export const NEW_TOKEN = 'In the console of a member, choose “Add member” to get a new token';
+const IF_REPLACEMENT =
+  'If this machine replaces a dead one, remove that member on the page Members, and get a new token with “Add member”';
+const NOT_READY =
+  'The cluster is not ready. Check that its members are on, are connected and run the same release, and try again';
 
 /** Append-only: the names are public. */
 export const REASONS = {
@@ -50,6 +61,7 @@ export const REASONS = {
     refines: 'UNAVAILABLE',
     description: 'This member cannot reach a leader',
     hint: 'try again in a few seconds. If this persists, it may be cut off from the others: run "microctl doctor" here and on another member',
+    browser: NOT_READY,
   },
   MEMBERS_UNREACHABLE: {
     refines: 'UNAVAILABLE',
@@ -66,6 +78,8 @@ export const REASONS = {
     refines: 'FAILED',
     description: 'The cluster is waiting for members that run the previous release',
     hint: 'finish the upgrade first',
+    browser:
+      'The cluster is being upgraded. Install the same release on all machines, and try again',
   },
   /**
    * The member's schema version or API extensions differ from the cluster's. Install the same release on both.
@@ -76,6 +90,9 @@ export const REASONS = {
     refines: 'FAILED',
     description: "The member's schema version or API extensions differ from the cluster's",
     hint: 'install the same release on both',
+    fixedMessage: /registries have different/,
+    browser:
+      'This machine and the cluster run different releases. Install the same release on both, and try again',
   },
   /**
    * The daemon already belongs to a cluster, or is bootstrapping or joining one. If you bootstrapped it by mistake,
@@ -93,13 +110,17 @@ export const REASONS = {
     refines: 'BAD_REQUEST',
     description: 'The join token was issued for another name',
     hint: 'join with the name in the token, or create a token for the requested name or for any name',
+    fixedMessage: /SAN does not contain join token name/,
+    browser:
+      "{cause}. Enter the name that you entered in “Add member”, or get a token for this machine's name",
   },
   /** @message Remote with address "..." exists */
   ADDRESS_TAKEN: {
     refines: 'FAILED',
     description: 'Another member has this address',
     hint: 'use a different address, or first remove the member that has this one (with --force if it is lost)',
-    fixedMessage: /Remote with address ".*" exists$/,
+    fixedMessage: /Remote with address ".*" exists$|entry already exists \(same address\)$/,
+    browser: `A member already has this address. Give this machine another IP. ${IF_REPLACEMENT}`,
   },
   CLOCKS_DIFFER: {
     refines: 'FAILED',
@@ -139,6 +160,7 @@ export const REASONS = {
     description: 'Another member has the same server.crt, for example because a machine was cloned',
     hint: 'each member needs a separate certificate, so delete server.crt and server.key in the state directory of the joining member, and restart its daemon',
     fixedMessage: /already exists \(same certificate\)$/,
+    browser: `This machine is a copy of a member, and has the same key. Reinstall it. ${IF_REPLACEMENT}`,
   },
   /** @message Cluster member "..." not found in truststore */
   MEMBER_NOT_FOUND: {
@@ -160,6 +182,7 @@ export const REASONS = {
     refines: 'FAILED',
     description: 'The join token was already used, was revoked or has expired',
     hint: 'create a new one with "tokens add"',
+    browser: `The token was already used, was revoked or has expired. ${NEW_TOKEN}`,
   },
   /** @message Failed to execute pre-remove hook on cluster member "...": Cannot connect to ... */
   REMOVAL_TARGET_UNREACHABLE: {
@@ -206,6 +229,60 @@ export const REASONS = {
     refines: 'BAD_REQUEST',
     description: 'A read-only query has a statement that writes, and nothing was changed',
     hint: 'to allow writes, send the query without read_only=1',
+  },
+  /** @message Token expired */
+  TOKEN_EXPIRED: {
+    refines: 'FORBIDDEN',
+    description: 'The join token has expired',
+    hint: 'create a new one with "tokens add"',
+    // Require the joining member's prefix, because an application's own error can have the same words.
+    fixedMessage: /Last error: (?:.*: )?Token expired/,
+    browser: `The token has expired. ${NEW_TOKEN}`,
+  },
+  TOKEN_IN_USE: {
+    refines: 'CONFLICT',
+    description: 'Another member is joining with this token',
+    hint: 'wait for that join to finish, or issue a new token',
+    browser: `Another machine is joining with this token. ${NEW_TOKEN}`,
+  },
+  /** @message Cluster certificate token does not match that of cluster member. ... */
+  TOKEN_FOR_ANOTHER_CLUSTER: {
+    refines: 'FAILED',
+    description:
+      'The join token belongs to another cluster, or the cluster certificate was rotated',
+    hint: 'create a new token with "tokens add"',
+    fixedMessage: /^Cluster certificate token does not match/,
+    browser: `The token belongs to another cluster, or the cluster's key has changed since. ${NEW_TOKEN}`,
+  },
+  /** @message This "core_cluster_members" entry already exists (same name) */
+  NAME_TAKEN: {
+    refines: 'CONFLICT',
+    description: 'Another member has this name, ignoring case',
+    hint: 'join with another name',
+    fixedMessage: /"core_cluster_members" entry already exists(?! \(same (?:address|certificate))/,
+    browser: `A member already has this name. Get a token for another name. ${IF_REPLACEMENT}`,
+  },
+  /** @message Microcluster node membership is inconsistent across ... */
+  MEMBERSHIP_INCONSISTENT: {
+    refines: 'FAILED',
+    description: 'The cluster has not finished adding or removing a member',
+    hint: 'try again. If this persists, run "microctl doctor"',
+    fixedMessage: /membership is inconsistent/,
+    browser:
+      'The cluster has not finished adding or removing a member. Check its Overview, and try again',
+  },
+  CLUSTER_NOT_READY: {
+    refines: 'FAILED',
+    description: 'No member in the join token is ready to admit a member',
+    hint: 'run "microctl doctor" on a member, and try again',
+    browser: NOT_READY,
+  },
+  CLUSTER_UNREACHABLE: {
+    refines: 'FAILED',
+    description: 'The joining member cannot connect to the addresses in the join token',
+    hint: 'check the network, and that the members are running',
+    browser:
+      '{cause}. Check that the members are on, and that no firewall is in between. If their IPs have changed, get a new token with “Add member”',
   },
 } as const satisfies Record<string, Reason>;
 

@@ -5,7 +5,7 @@ import { REASONS } from './problems.js';
 import type { ErrorReason } from './reasons.js';
 
 export interface SpecificErrorOptions extends Omit<MicroclusterErrorDetails, 'reason'> {
-  /** Leaves the hint out of the message. Default: `true` if the catalog marks the message as fixed by the protocol. */
+  /** Leaves the hint out of the message. Default: `true` if it is the reason's `fixedMessage`. */
   readonly verbatim?: boolean;
 }
 
@@ -24,7 +24,7 @@ export function specificError(
   options: SpecificErrorOptions = {},
 ): MicroclusterError {
   const { refines, hint } = REASONS[reason];
-  const { verbatim = findReason(reason)?.fixedMessage !== undefined, ...details } = options;
+  const { verbatim = findReason(reason)?.fixedMessage?.test(message), ...details } = options;
   const text = verbatim ? message : `${message}; ${hint}`;
   return new MicroclusterError(refines, { reason: text }, { ...details, reason });
 }

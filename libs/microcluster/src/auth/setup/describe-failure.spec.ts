@@ -1,12 +1,15 @@
+import { freeAddress } from '@microcluster/dqlite/free-address';
 import { expect, it } from 'vitest';
 import { requireDistinctName, requireTokenName } from '../../cluster/join/admit.js';
+import { join, member } from '../../cluster/join/join-request.fixture.js';
 import {
   memberExists,
   tokenExpired,
   tokenInUse,
   tokenNotFound,
 } from '../../database/sql/database-errors.js';
-import { errorMessage } from '../../errors/causes.js';
+import { describeError } from '../../errors/error-mapping.js';
+import { failedWith } from '../../errors/failed-with.js';
 import { explain } from '../../errors/hints.js';
 import { noLeader } from '../../errors/no-leader.js';
 import { PROBLEMS } from '../../errors/problems.js';
@@ -23,25 +26,73 @@ function thrownBy(action: () => void): unknown {
   }
 }
 
+/** What the page shows after a member has sent this response. */
+async function shownFor(status: number, error: string, reason?: string): Promise<string> {
+  const { address } = await member({ status, error, reason });
+  const text = await join([address], 0).then(String, describeFailure);
+  expect(text).not.toMatch(INTERNAL);
+  return text;
+}
+
 it.each([
   [tokenNotFound(), 'was revoked'],
   [tokenExpired(), 'has expired'],
   [tokenInUse('n2'), 'Another machine is joining'],
-  [thrownBy(() => requireTokenName({ name: 'n2', anyName: false }, 'n3', [])), 'for "n2". Enter'],
+  [thrownBy(() => requireTokenName({ name: 'n2', anyName: false }, 'n3', [])), 'for "n2" but'],
   [memberExists('name'), 'already has this name'],
   [thrownBy(() => requireDistinctName('N2', [{ name: 'n2' }])), 'already has this name'],
   [memberExists('address'), 'already has this address'],
   [memberExists('certificate'), 'copy of a member'],
-  [describeExtensionsMismatch(['a'], ['a', 'b']), 'different releases'],
   [noLeader(), 'is not ready'],
-  ['Cannot connect to [fd00::1]:8443: nothing listens there', 'at [fd00::1]:8443. Check'],
-  ['UNIQUE constraint failed: core_token_records.name', 'The operation has failed. Try again'],
-])('says what to do after the rejection "%s"', (cause, expected) => {
-  const text = describeFailure(
-    new Error(`2 join attempts were unsuccessful. Last error: ${errorMessage(cause)}`),
+])(
+  'says what to do after the rejection "%s", and relies only on its reason',
+  async (error, expected) => {
+    const { status, text, reason } = describeError(error);
+    expect(await shownFor(status, text, reason)).toContain(expected);
+    expect(await shownFor(status, 'Reworded', reason)).toMatch(/“Add member”|try again/);
+  },
+);
+
+it.each([
+  [404, 'CoreTokenRecord not found', 'was revoked'],
+  [500, 'Token expired', 'The token has expired. In the console'],
+  [500, 'Joining server certificate SAN does not contain join token name', 'Enter the name'],
+  [500, 'Remote with address "10.0.0.3:8443" exists', 'already has this address'],
+  [409, 'This "core_cluster_members" entry already exists', 'already has this name'],
+  [409, memberExists('name').message, 'already has this name'],
+  [409, memberExists('address').message, 'already has this address'],
+  [
+    409,
+    'The token for "n2" is being used by another join. Wait for that join to finish, or issue a new token',
+    'issue a new token',
+  ],
+  [
+    409,
+    'The name "N2" differs only in case from the member "n2"; join with another name',
+    'join with another name',
+  ],
+  [500, describeExtensionsMismatch(['a'], ['a', 'b']), 'different releases'],
+  [500, describeExtensionsMismatch(['a'], ['b']), 'different releases'],
+  [500, 'Microcluster node membership is inconsistent across core_cluster_members (a)', 'Overview'],
+  [503, 'Database is offline', 'is not ready'],
+  [
+    503,
+    'Database is waiting for an upgrade: 1 cluster members have not yet received the update',
+    'same release',
+  ],
+  [500, 'UNIQUE constraint failed: core_token_records.name', 'The operation has failed. Try again'],
+])(
+  'says what to do after %i %s from a Go member or 0.6, without a reason',
+  async (status, text, expected) => {
+    expect(await shownFor(status, text)).toContain(expected);
+  },
+);
+
+it('names an address that is unreachable', async () => {
+  const address = await freeAddress();
+  expect(await join([address]).catch(describeFailure)).toContain(
+    `${address}: nothing listens there. Check that the members are on`,
   );
-  expect(text).toContain(expected);
-  expect(text).not.toMatch(INTERNAL);
 });
 
 it('names no command for any problem of the catalog', () => {
@@ -52,4 +103,6 @@ it('names no command for any problem of the catalog', () => {
 it("does not mistake a hook's error for the cluster's", () => {
   const message = 'License server: Token expired; renew the license';
   expect(describeFailure(new Error(message))).toBe(message);
+  const wrapped = thrownBy(() => failedWith('Failed to check the license')(tokenExpired()));
+  expect(describeFailure(wrapped)).toBe('Failed to check the license: Token expired');
 });

@@ -11,6 +11,7 @@ import type { Failpoint } from '../../cluster/member/failpoints.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import { checkField, inField } from '../../errors/field-error.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
+import { NEW_TOKEN } from '../../errors/problems.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { Authorizer } from '../../http/authorization/authorizer.js';
 import { outcomeOf } from '../../http/authorization/request-audit.js';
@@ -28,7 +29,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import { StateFile, textFormat } from '../../state/state-file.js';
 import { requireStrongPassword } from '../users/password-rules.js';
 import type { UserAccounts } from '../users/user-accounts.js';
-import { describeFailure, NEW_TOKEN } from './describe-failure.js';
+import { describeFailure } from './describe-failure.js';
 import { ACTIVITIES, offeredAddresses, type AddressSettings } from './describe-setup.js';
 import type { SetupCode } from './setup-code.js';
 

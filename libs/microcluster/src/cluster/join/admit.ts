@@ -233,8 +233,8 @@ export function requireDistinctName(name: string, members: readonly { name: stri
   const similar = members.filter((member) => member.name.toLowerCase() === name.toLowerCase());
   const [other] = similar;
   if (other === undefined || similar.some((member) => member.name === name)) return;
-  const reason = `The name "${name}" differs only in case from the member "${other.name}"; join with another name`;
-  throw new MicroclusterError('CONFLICT', { reason });
+  const message = `The name "${name}" differs only in case from the member "${other.name}"`;
+  throw specificError('NAME_TAKEN', message);
 }
 
 function releaseOf({ extensions, compatibility, ...joiner }: ClusterMember): Release {
@@ -253,7 +253,7 @@ function releaseOf({ extensions, compatibility, ...joiner }: ClusterMember): Rel
 
 function requireEqualExtensions(joiner: ClusterMember, upgrades: AdmitDeps['upgrades']): void {
   const mismatch = describeExtensionsMismatch(joiner.extensions, upgrades.extensions);
-  if (mismatch !== undefined) throw specificError('RELEASE_DIFFERS', mismatch, { verbatim: true });
+  if (mismatch !== undefined) throw specificError('RELEASE_DIFFERS', mismatch);
 }
 
 /**

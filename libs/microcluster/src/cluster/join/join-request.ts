@@ -10,10 +10,11 @@ import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import type { Release } from '../../database/migrations/apply/check-versions.js';
 import { toError } from '../../errors/causes.js';
 import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
-import { explain, identifyReason } from '../../errors/hints.js';
+import { explain, findReason, identifyReason } from '../../errors/hints.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { PROBLEMS } from '../../errors/problems.js';
+import type { ErrorReason } from '../../errors/reasons.js';
 import { specificError } from '../../errors/specific-error.js';
 import type { JoinToken } from '../../protocol/join-token.js';
 import { isLoopback } from '../../protocol/member-address.js';
@@ -211,9 +212,8 @@ async function requestAt(
 function requireFingerprint(token: JoinToken, certificate: string): void {
   const actual = fingerprintOf(certificate);
   if (actual === token.fingerprint) return;
-  throw new MicroclusterError('FAILED', {
-    reason: `Cluster certificate token does not match that of cluster member. Expected: "${token.fingerprint}", actual: "${actual}"`,
-  });
+  const message = `Cluster certificate token does not match that of cluster member. Expected: "${token.fingerprint}", actual: "${actual}"`;
+  throw specificError('TOKEN_FOR_ANOTHER_CLUSTER', message);
 }
 
 function isWorthRetrying(error: unknown): boolean {
@@ -230,9 +230,18 @@ function unsuccessful(failures: number, last: Error | undefined, about: string):
   const error = last?.message ?? 'the token contains no address';
   const message = `${failures} join attempts were unsuccessful. Last error: ${error}`;
   const details = { ...(isClientError(last, 'REPLIED') && { status: last.status }), cause: last };
-  if (identifyReason(last) === 'TOKEN_NOT_FOUND') {
+  const reason = reasonFor(message, last);
+  if (reason === 'TOKEN_NOT_FOUND') {
     const problem = 'the token was already used, was revoked or has expired';
     return specificError('JOIN_TOKEN_INVALID', `${message}: ${problem}`, details);
   }
-  return new MicroclusterError('FAILED', { reason: `${message}${about}` }, details);
+  return new MicroclusterError('FAILED', { reason: `${message}${about}` }, { ...details, reason });
+}
+
+function reasonFor(message: string, last: Error | undefined): ErrorReason | undefined {
+  const reason = identifyReason(new Error(message, { cause: last }));
+  // A local reason describes the contacted member, but the caller would attribute it to this one.
+  if (reason !== undefined && !findReason(reason)?.isLocal) return reason;
+  if (isClientError(last, 'UNREACHABLE', 'TIMEOUT')) return 'CLUSTER_UNREACHABLE';
+  return isWorthRetrying(last) ? 'CLUSTER_NOT_READY' : undefined;
 }

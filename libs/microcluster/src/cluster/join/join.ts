@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { failedWith } from '../../errors/failed-with.js';
+import { identifyReason } from '../../errors/hints.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { decodeJoinToken, type JoinToken } from '../../protocol/join-token.js';
@@ -98,7 +99,7 @@ function joinSteps(
         const addresses = admission.admission.cluster_members.map((member) => member.address);
         await runtime
           .openDatabase({ kind: 'join', addresses }, signal)
-          .catch(failedWith('Failed to join cluster'));
+          .catch(failedWith('Failed to join cluster', identifyReason));
       },
     },
     {
@@ -106,7 +107,7 @@ function joinSteps(
       run: () =>
         upgrades
           .passAsJoiner(name, signal, (blockedBy) => daemon.transition({ type: 'wait', blockedBy }))
-          .catch(failedWith('Failed to join cluster')),
+          .catch(failedWith('Failed to join cluster', identifyReason)),
     },
     {
       done: 'join:pre-join-hook-run',

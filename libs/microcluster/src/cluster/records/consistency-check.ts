@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { trustedOf } from '../../database/tables/members-table.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
@@ -35,7 +35,7 @@ export class ConsistencyCheck {
     for (;;) {
       const text = await this.difference(signal, leaving);
       if (text === undefined) return;
-      if (performance.now() > deadline) throw new MicroclusterError('FAILED', { reason: text });
+      if (performance.now() > deadline) throw specificError('MEMBERSHIP_INCONSISTENT', text);
       await sleep(PAUSE, { signal });
     }
   }

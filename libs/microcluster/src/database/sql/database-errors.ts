@@ -2,11 +2,16 @@
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 
+const TAKEN = {
+  name: 'NAME_TAKEN',
+  address: 'ADDRESS_TAKEN',
+  certificate: 'CERTIFICATE_TAKEN',
+} as const;
+
 /** 409: another row already has this name, address or certificate. */
-export function memberExists(column: 'name' | 'address' | 'certificate'): MicroclusterError {
+export function memberExists(column: keyof typeof TAKEN): MicroclusterError {
   const reason = `This "core_cluster_members" entry already exists (same ${column})`;
-  if (column === 'certificate') return specificError('CERTIFICATE_TAKEN', reason);
-  return new MicroclusterError('CONFLICT', { reason });
+  return new MicroclusterError('CONFLICT', { reason }, { reason: TAKEN[column] });
 }
 
 /** 404: the member has no row. */
@@ -28,13 +33,12 @@ export function tokenExists(name: string): MicroclusterError {
 
 /** 403: the token has expired. */
 export function tokenExpired(): MicroclusterError {
-  return new MicroclusterError('FORBIDDEN', { reason: 'Token expired' });
+  return specificError('TOKEN_EXPIRED', 'Token expired', { verbatim: true });
 }
 
 /** 409: another member has presented the token and is still joining. */
 export function tokenInUse(name: string): MicroclusterError {
-  const reason = `The token for "${name}" is being used by another join. Wait for that join to finish, or issue a new token`;
-  return new MicroclusterError('CONFLICT', { reason });
+  return specificError('TOKEN_IN_USE', `The token for "${name}" is being used by another join`);
 }
 
 /** 404: the token does not exist, or is spent. */
