@@ -544,7 +544,7 @@ export const PROBLEMS = {
   SOCKET_ACCESS_DENIED: {
     system: ['connect-socket', 'EACCES'],
     description: 'permission is denied',
-    hint: "use the daemon's account, or an account in the socket's group",
+    hint: "use the daemon's account, or an account in the group that its SOCKET_GROUP names",
   },
 
   // Certificates and keys
