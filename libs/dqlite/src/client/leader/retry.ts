@@ -1,5 +1,6 @@
 /** Retries operations that are safe to retry, until a deadline. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
+import { backoffDelay } from '../../timers.js';
 import type { Deadline } from '../deadline.js';
 
 /** The backoff after BUSY grows from the first value to the second, with jitter. */
@@ -85,7 +86,7 @@ function lastError(error: DqliteError, { deadline, what }: RetryOptions): Dqlite
 
 function pauseAfter(error: DqliteError, attempts: number): number {
   if (isDqliteError(error, 'BUSY', 'BUSY_SNAPSHOT')) {
-    const ceiling = Math.min(LAST_BUSY_PAUSE_MS, FIRST_BUSY_PAUSE_MS * 2 ** Math.min(attempts, 10));
+    const ceiling = backoffDelay(FIRST_BUSY_PAUSE_MS, LAST_BUSY_PAUSE_MS, attempts);
     return FIRST_BUSY_PAUSE_MS + Math.random() * ceiling;
   }
   return attempts === 1 ? 0 : OTHER_NODE_PAUSE_MS * (0.5 + Math.random());
