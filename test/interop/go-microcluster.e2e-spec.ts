@@ -263,7 +263,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
       );
       await expect(
         control('ours', ours, ['cluster', 'close-server', 'one', '--target', go.name]),
-      ).rejects.toThrow('Go members and earlier releases');
+      ).rejects.toThrow('Go members do not support');
       expect(await storedServers(go)).toEqual(servers);
       const command = `/core/internal/commands/locks/list?target=${go.name}`;
       expect((await go.daemon.requestTls(ours.daemon, 'POST', command, {})).status).toBe(404);

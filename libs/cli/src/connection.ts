@@ -157,7 +157,7 @@ export async function requestOnMember(
     // Keep the daemon's message, because a command of the application can fail with the same one.
     if (cause.status === 404 && /(?:^|: )not found$/i.test(cause.message)) {
       throw new Error(
-        `${cause.message}. Go members and earlier releases do not support this command with --target. If this daemon or "${member}" is one, upgrade it first`,
+        `${cause.message}. Go members do not support this command with --target. If this daemon or "${member}" is one, upgrade it first`,
         { cause },
       );
     }

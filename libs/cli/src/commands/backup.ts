@@ -81,9 +81,6 @@ function describeOrphans(rows: readonly string[] = []): string {
 }
 
 function describePreview({ droppedTables }: RestorePreview): string {
-  if (droppedTables === undefined) {
-    return "Warning: the restore drops all tables that the backup lacks. This daemon's release cannot list them.\n";
-  }
   if (droppedTables.length === 0) return '';
   const lines = droppedTables.map((table) => `  ${escapeControls(table)}\n`);
   return `The backup lacks these tables, so the restore drops them with all of their rows:\n${lines.join('')}`;

@@ -24,13 +24,13 @@ export interface LibraryCall {
   readonly member: string | undefined;
 }
 
-/** A Go daemon or an earlier release has no such commands. */
+/** A Go daemon has no such commands. */
 export async function listLibraryCommands(settings: Settings): Promise<CommandGroup[]> {
   try {
     const groups = await request(settings, 'GET', COMMANDS_PATH);
     return parseResponse(commandGroupsSchema, 'the list of commands', groups);
   } catch (error) {
-    if (isClientError(error) && error.status === 404) return [];
+    if (isClientError(error) && error.peerKind === 'go') return [];
     throw error;
   }
 }
