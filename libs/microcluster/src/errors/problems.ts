@@ -31,7 +31,7 @@ export interface Reason extends Problem {
   readonly refines: MicroclusterErrorCode;
   /**
    * Matches the message that the Go protocol fixes. That message cannot include the hint, so the CLI appends it. The
-   * pattern identifies the problem in responses from Go daemons and older releases, which send no reason for it.
+   * pattern identifies the problem in responses from Go daemons, which send no reason for it.
    */
   readonly fixedMessage?: RegExp;
   /**

@@ -1,6 +1,7 @@
 /** Asks the members for their free disk space and memory, before an operation that needs much of them. */
 import type { NodeRole } from '@microcluster/dqlite';
 import { fallbackBytes, oldestStoredIndex } from '@microcluster/dqlite/internal';
+import { isGoPeer } from '../../client/peer-kind.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import { readDatabaseSize, readMemoryUsage } from '../../database/engine/database-size.js';
@@ -9,7 +10,6 @@ import { LIBRARY_LABEL } from '../../database/engine/library-label.js';
 import { MAX_TRANSACTION_BYTES, MEMORY_FACTORS } from '../../database/engine/memory-model.js';
 import { processMemory } from '../../database/engine/process-memory.js';
 import { readSpace } from '../../database/engine/space-guard.js';
-import { MicroclusterClientError } from '../../errors/client-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
 import {
@@ -41,7 +41,7 @@ export interface SurveyedMember {
   readonly name: string;
   readonly address: string;
   readonly role: NodeRole;
-  /** `unsupported` if the member does not know the route, and `unknown` if only its database node responds. */
+  /** `unsupported` for a Go member, and `unknown` if only its database node responds. */
   readonly storage: MemberStorage | 'offline' | 'unsupported' | 'unknown';
 }
 
@@ -87,8 +87,7 @@ export class StorageSurvey {
       return parseValue(memberStorageSchema, reply, 'storage');
     } catch (error) {
       signal.throwIfAborted();
-      const isUnknownRoute = error instanceof MicroclusterClientError && error.status === 404;
-      return isUnknownRoute ? 'unsupported' : 'unknown';
+      return isGoPeer(error) ? 'unsupported' : 'unknown';
     }
   }
 
