@@ -301,7 +301,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
       await settled(first, names);
       for (const member of members) {
         await member.stop();
-        const backup = join(member.daemon.stateDir, '../before.mcb');
+        const backup = join(member.daemon.stateDir, `../${member.name}.mcb`);
         await control('ours', member, ['backup', backup]);
         await member.start('ours');
         await settled(member, names);
