@@ -52,6 +52,7 @@ export const GROUPS = {
       'test/management/require-scope.',
       'test/management/reset.',
       'test/management/routes.',
+      'test/recovery/lost-members.',
       'test/releases/',
       'test/tour/upgrade.',
     ],

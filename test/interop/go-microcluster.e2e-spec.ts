@@ -338,8 +338,8 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
       const edited = list
         .split(/^(?=- )/m)
         .map((part) => (part.includes('name: c3') ? part.replace('voter', 'spare') : part));
-      const yes = kind === 'ours' ? ['--yes'] : [];
-      await control(kind, first, ['cluster', 'edit', ...yes], edited.join(''));
+      if (kind === 'ours') await control(kind, first, ['cluster', 'edit', '--lost', 'c3', '--yes']);
+      else await control(kind, first, ['cluster', 'edit'], edited.join(''));
       const tarball = 'recovery_db.tar.gz';
       await copyFile(join(first.daemon.stateDir, tarball), join(second.daemon.stateDir, tarball));
       await Promise.all([first.start(), second.start()]);

@@ -1,55 +1,198 @@
-/** Members that a recovery declared lost restart before the operator has removed them. */
-import { rm } from 'node:fs/promises';
-import { expect, it } from 'vitest';
+/** Members that a recovery has declared lost come back. */
+import { execFile } from 'node:child_process';
+import { copyFile, readdir, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { diagnosis, readiness } from '../addresses/members.js';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { eventually } from '../support/eventually.js';
-import { databaseProcess } from '../cluster/processes.js';
 
-async function itemsAt(member: Daemon): Promise<unknown> {
-  return (await member.request('GET', '/1.0/items')).metadata;
+const TEST = { timeout: 200_000 };
+const ARCHIVE = 'recovery_db.tar.gz';
+const STOPPED = 'a recovery has continued the cluster without this member';
+
+async function itemsAt(member: Daemon): Promise<string[]> {
+  const { metadata } = await member.request('GET', '/1.0/items');
+  return z
+    .array(z.object({ name: z.string() }))
+    .parse(metadata)
+    .map(({ name }) => name);
 }
 
-it(
-  'lost members that restart do not affect the recovered cluster',
-  { timeout: 400_000 },
-  async () => {
-    await using cluster = await DaemonCluster.form(3);
+async function write(member: Daemon, name: string): Promise<void> {
+  expect(await member.request('POST', '/1.0/items', { name })).toMatchObject({ status: 200 });
+}
+
+async function expectStopped(...members: Daemon[]): Promise<void> {
+  for (const member of members) {
+    await readiness(member, 503, STOPPED);
+    expect((await member.request('POST', '/1.0/items', { name: 'late' })).status).toBe(503);
+    expect((await member.request('GET', '/1.0/items')).status).toBe(503);
+  }
+}
+
+async function load(from: Daemon, to: Daemon, file = ARCHIVE): Promise<void> {
+  await copyFile(join(from.stateDir, file), join(to.stateDir, ARCHIVE));
+  await to.control('cluster', 'load', '--discard-newer-data');
+}
+
+const all = (action: 'start' | 'kill', ...members: Daemon[]) =>
+  Promise.all(members.map((member) => member[action]()));
+
+describe('two of three members that were declared lost', TEST, () => {
+  let cluster: DaemonCluster;
+  let c1: Daemon, c2: Daemon, c3: Daemon;
+
+  beforeAll(async () => {
+    cluster = await DaemonCluster.form(3);
     await cluster.settled();
-    const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
-    await first.kill();
-    await cluster.leader([second, third]);
-    await second.request('POST', '/1.0/items', { name: 'known to the lost alone' });
-    await Promise.all([second.kill(), third.kill()]);
+    [c1, c2, c3] = [cluster.member(1), cluster.member(2), cluster.member(3)];
+  }, TEST.timeout);
+  afterAll(() => cluster.close());
 
-    await first.control('cluster', 'edit', '--lost', 'c2,c3', '--yes');
-    await first.start();
-    const kept = [{ id: 1, name: 'kept' }];
-    await first.request('POST', '/1.0/items', { name: 'kept' });
-    // In their old configuration, they are two of three voters and form a quorum.
-    await Promise.all([second.start(), third.start()]);
-    await cluster.leader([second, third]);
-    expect(await itemsAt(first)).toEqual(kept);
-    // While the recovered member's database is down, the only node that claims to lead belongs to the old cluster.
-    process.kill(databaseProcess(first.pid), 'SIGKILL');
-    const items = await eventually('a response', 60_000, async () => {
-      const { status, error, metadata } = await first.request('GET', '/1.0/items');
-      if (status !== 200) throw new Error(error);
-      return metadata;
-    });
-    expect(items).toEqual(kept);
+  it('stop serving when the recovered member appears', async () => {
+    await all('kill', c1, c2, c3);
+    await c1.control('cluster', 'edit', '--lost', 'c2,c3', '--yes');
+    await all('start', c2, c3);
+    await write(c2, 'old side');
 
-    await first.control('cluster', 'remove', 'c2', '--force');
-    await first.control('cluster', 'remove', 'c3', '--force');
-    // The removals must not erase the write that only the old cluster has.
-    expect(await itemsAt(second)).toMatchObject([{ name: 'known to the lost alone' }]);
-    for (const member of [first, second]) {
-      expect((await member.tryControl('doctor')).out).toContain('The cluster is split');
+    await c1.start();
+
+    await expectStopped(c2, c3);
+    await write(c1, 'recovered');
+    expect(await itemsAt(c1)).toEqual(['recovered']);
+    expect(await c2.log(50)).toContain('member-declared-lost');
+    expect(await diagnosis(c2, 'has stopped serving')).toContain('cluster edit --lost c1');
+    expect(await diagnosis(c1, 'has come back and stopped')).not.toContain('critical');
+  });
+
+  it('stay stopped after a restart without the recovered member, and pass the evidence on', async () => {
+    await all('kill', c1, c2, c3);
+    await rm(join(c3.stateDir, 'database/declared-lost.json'));
+    c2.spawn();
+    await expectStopped(c2);
+    c3.spawn();
+    await expectStopped(c3);
+    expect(await c3.stop()).toEqual({ code: 0, signal: null });
+    await c3.control('backup', join(cluster.directory, 'old.mcb'));
+  });
+
+  it('replace the recovered side if the operator keeps them', async () => {
+    await c2.stop();
+    expect((await c2.tryControl('cluster', 'edit', '--lost', 'c3', '--yes')).err).toContain(
+      'cluster edit --lost c1,c3',
+    );
+    await c2.control('cluster', 'edit', '--lost', 'c1', '--yes');
+    await load(c2, c3);
+    await all('start', c2, c3);
+    await c2.control('cluster', 'remove', 'c1', '--force', '--yes');
+
+    c1.spawn();
+    await expectStopped(c1);
+    expect(await itemsAt(c3)).toEqual(['old side']);
+
+    await c1.kill();
+    await rm(c1.stateDir, { recursive: true });
+    await c1.start();
+    await cluster.join(c1, c2);
+    await c1.stop();
+    await c1.start();
+    expect(await itemsAt(c1)).toEqual(['old side']);
+  });
+});
+
+describe('the voter of two members that was declared lost', TEST, () => {
+  let cluster: DaemonCluster;
+  let voter: Daemon, standBy: Daemon;
+
+  async function rollBack({ stateDir }: Daemon): Promise<void> {
+    const names = await readdir(stateDir);
+    const backup = names.find((name) => name.startsWith('db_backup.')) ?? '';
+    for (const name of names.filter((it) => /^(database|truststore|recovery_db|patch)/.test(it))) {
+      await rm(join(stateDir, name), { recursive: true });
     }
-    await Promise.all([second.kill(), third.kill()]);
-    await rm(second.stateDir, { recursive: true });
-    await second.start();
-    await cluster.join(second);
-    expect(await itemsAt(second)).toEqual(kept);
+    await promisify(execFile)('tar', ['xzf', join(stateDir, backup), '-C', stateDir]);
+  }
+
+  beforeAll(async () => {
+    cluster = await DaemonCluster.form(2);
+    [voter, standBy] = [cluster.member(1), cluster.member(2)];
+    await cluster.until('a stand-by', (rows) => rows.some(({ role }) => role === 'stand-by'));
+    await write(voter, 'kept');
+    await all('kill', voter, standBy);
+  }, TEST.timeout);
+  afterAll(() => cluster.close());
+
+  it('never opens its database, and serves again after a rollback', async () => {
+    await standBy.control('cluster', 'edit', '--lost', 'c1', '--yes');
+    await standBy.start();
+    const logged = (await readFile(voter.logFile, 'utf8')).length;
+    voter.spawn();
+    await expectStopped(voter);
+    expect((await readFile(voter.logFile, 'utf8')).slice(logged)).not.toMatch(/to.{1,3}ready/);
+
+    await standBy.kill();
+    await rollBack(standBy);
+    standBy.spawn();
+    expect(await voter.exit()).toMatchObject({ code: 1 });
+    await voter.gone();
+    await voter.start();
+    await standBy.ready();
+    expect(await itemsAt(standBy)).toEqual(['kept']);
+  });
+
+  it('keeps serving if it was recovered too, and the doctor reports the split', async () => {
+    await all('kill', voter, standBy);
+    await standBy.control('cluster', 'edit', '--lost', 'c1', '--yes');
+    await voter.control('cluster', 'edit', '--lost', 'c2', '--yes');
+    await voter.start();
+    await standBy.start();
+    for (const member of [voter, standBy]) {
+      await diagnosis(member, 'The cluster is split');
+      await write(member, member.name);
+      expect(await itemsAt(member)).toEqual(['kept', member.name]);
+    }
+  });
+});
+
+it(
+  'keeps the recovered data from a member that has led the old side without the archive',
+  TEST,
+  async () => {
+    await using cluster = await DaemonCluster.form(5);
+    const [c1, c2, c3, c4, c5] = [
+      cluster.member(1),
+      cluster.member(2),
+      cluster.member(3),
+      cluster.member(4),
+      cluster.member(5),
+    ];
+    await cluster.until('two stand-bys', (rows) =>
+      rows.every(({ role }) => /voter|stand-by/.test(role)),
+    );
+    await all('kill', ...cluster.members);
+    await c1.control('cluster', 'edit', '--lost', 'c2,c3', '--yes');
+    await load(c1, c5);
+    await all('start', c1, c5);
+    await write(c1, 'recovered');
+    await all('kill', c1, c5);
+
+    await all('start', c2, c3, c4);
+    await cluster.until('the promotion of c4', (rows) => rows[3]?.role === 'voter', c2);
+    // Each election raises the term of the old side above that of the recovered one.
+    for (const name of ['c2', 'c3', 'c2', 'c4'])
+      await c2.control('cluster', 'transfer-leadership', name);
+    await write(c4, 'old side');
+    await all('start', c1, c5);
+
+    await expectStopped(c2, c3, c4);
+    expect(await itemsAt(c1)).toEqual(['recovered']);
+    await diagnosis(c4, 'cluster load');
+    await c4.stop();
+    await load(c1, c4, 'recovery_db.applied.tar.gz');
+    await c4.start();
+    expect(await itemsAt(c4)).toEqual(['recovered']);
   },
 );

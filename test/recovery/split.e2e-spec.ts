@@ -14,12 +14,12 @@ async function overview(member: Daemon): Promise<string> {
   return (await member.request('GET', '/core/1.0/overview')).text;
 }
 
-async function expectSplit(...members: Daemon[]): Promise<void> {
+async function expectStopped(...members: Daemon[]): Promise<void> {
   for (const member of members) {
-    const findings = await diagnosis(member, 'The cluster is split');
+    const findings = await diagnosis(member, 'This member has stopped serving');
     expect(JSON.parse(findings)[0]).toMatchObject(SPLIT);
-    // Only n3 is ever stopped while the doctor runs.
-    expect(findings).not.toMatch(/cluster (remove (?!n3)|edit)|doctor --fix/);
+    expect(findings).toContain('cluster edit --lost');
+    expect(findings).not.toMatch(/cluster remove|doctor --fix/);
     await expect
       .poll(async () => JSON.parse(await overview(member)).metadata.problems[0], POLL)
       .toMatchObject(SPLIT);
@@ -82,7 +82,7 @@ describe.skipIf(!canCreateHosts)('a cluster that is partitioned', { timeout: 300
     expect((await n1.request('GET', '/core/1.0/cluster/n2/removal-plan')).status).toBe(503);
   });
 
-  it('reports the split on both sides after a recovery', async () => {
+  it('stops the old side when it reaches the recovered one', async () => {
     await Promise.all([n1.kill(), n4.kill(), n5.kill()]);
     expect(await n1.tryControl('cluster', 'edit', '--lost', 'n2,n3', '--yes')).toMatchObject({
       code: 0,
@@ -98,32 +98,32 @@ describe.skipIf(!canCreateHosts)('a cluster that is partitioned', { timeout: 300
     await Promise.all([n4.start(), n5.start()]);
     await write(n4, 'minority');
     await n1.start();
-    await expectSplit(n1, n2, n3, n4);
+    await expectStopped(n2, n3);
   });
 
-  it('keeps a restarted member that most members reject', async () => {
-    await Promise.all([n2.kill(), n3.kill()]);
-    n2.spawn();
-    await expectSplit(n2, n1);
-    await n3.start();
-    await write(n2, 'majority-restarted');
-    expect((await readdir(n2.stateDir)).join()).not.toContain('removed');
-  });
-
-  it("keeps each side's data and the report when they remove each other", async () => {
+  it("keeps each side's data when the recovered side revokes the other", async () => {
     await n1.control('certificates', 'renew', '--cluster');
     expect(await n2.file('cluster.crt')).not.toBe(await n1.file('cluster.crt'));
-    for (const name of ['n2', 'n3']) await n1.control('cluster', 'remove', name, '--force');
-    await expectSplit(n1, n2);
-    for (const name of ['n4', 'n5', 'n1']) await n2.control('cluster', 'remove', name, '--force');
-    await n1.stop();
-    await n1.start();
-    await expectSplit(n1, n2);
-    for (const member of members) {
-      const { text } = await member.request('GET', '/1.0/items');
-      const side = member === n2 || member === n3 ? 'majority' : 'minority';
-      expect(new Set(text.match(/m..ority/g))).toEqual(new Set([side]));
+    for (const name of ['n2', 'n3'])
+      await n1.control('cluster', 'remove', name, '--force', '--yes');
+    // Without their marks, these two must find the evidence again, although they no longer trust any certificate of n1.
+    await Promise.all([n2.kill(), n3.kill()]);
+    await n1.control('certificates', 'renew');
+    for (const member of [n2, n3]) {
+      await rm(join(member.stateDir, 'database/declared-lost.json'));
+      member.spawn();
     }
+    await expectStopped(n2, n3);
+    await diagnosis(n1, 'has come back and stopped serving');
+    expect((await readdir(n2.stateDir)).join()).not.toContain('removed');
+    const { text } = await n1.request('GET', '/1.0/items');
+    expect(new Set(text.match(/m..ority/g))).toEqual(new Set(['minority']));
+  });
+
+  it('cannot keep the old side while the recovered one runs', async () => {
+    await Promise.all([n2.kill(), n3.kill()]);
+    const { err } = await n2.tryControl('cluster', 'edit', '--lost', 'n1,n4,n5', '--yes');
+    expect(err).toContain('please shut down all cluster members');
   });
 
   it('reports no split once the other side has been replaced', async () => {

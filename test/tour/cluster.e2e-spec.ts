@@ -189,6 +189,8 @@ describe('a cluster that has lost its quorum', () => {
     const edited = parts.map((part) =>
       part.includes('name: c3') ? part.replace('role: voter', 'role: spare') : part,
     );
+    expect((await edit(first, edited.join(''))).text).toContain('cluster edit --lost c3');
+    await first.control('cluster', 'edit', '--lost', 'c3', '--yes');
     const { code, text } = await edit(first, edited.join(''));
     expect({ code, text }).toMatchObject({
       code: 0,

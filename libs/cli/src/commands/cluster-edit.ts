@@ -10,17 +10,13 @@ import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
 const RISK = `Warning: this machine cannot tell a lost member from one behind a network fault. If the other members
-still run, this command creates a second cluster. Both accept writes, and their data cannot be merged.
+still run, this command creates a second cluster. They accept writes until they reach this one, which lacks them.
 To check, run the doctor on one of the other machines. If it reaches a quorum, repair the network instead.
 `;
 
 const MAY_LACK_WRITES = `Warning: this member may lack the last writes. A write does not wait for a stand-by, and never reaches
 a spare or a stopped member. If the disk of a voter with newer data is intact, use that voter instead.
 
-`;
-
-const STILL_TRUSTED = `Every member in an edited list stays trusted, and can corrupt the data if it runs without the recovery
-archive. Name lost members with --lost instead.
 `;
 
 const WARNING = `Run this command only if
@@ -33,8 +29,8 @@ with this member's data. A backup of the database is kept in the state directory
 
 `;
 
-const COMMENT = `# Members of the cluster. Only address and role can be changed; role is one of voter, stand-by, spare, and at
-# least one member must be a voter. For lost members, use --lost instead: a spare in this list stays trusted.
+const COMMENT = `# Members of the cluster. You can change addresses, and switch a role between stand-by and spare.
+# The voters must stay the same. For lost members, use --lost instead.
 `;
 
 const NO_LIST =
@@ -67,7 +63,7 @@ async function recover(
   const { terminal, signal } = settings;
   const loss = discardDamagedData ? await lossWarning(settings) : '';
   const lag = (await mayLackWrites(settings)) ? MAY_LACK_WRITES : '';
-  const risk = loss + lag + (lost.length > 0 ? RISK : RISK + STILL_TRUSTED);
+  const risk = loss + lag + RISK;
   // Require confirmation for a name on the command line, which may be a mistake. A list on standard input is deliberate.
   if (!terminal.isInteractive && !isConfirmed && (lost.length > 0 || discardDamagedData)) {
     terminal.err(risk);

@@ -88,12 +88,12 @@ export function defineCluster(
     .addHelpText(
       'after',
       '\nRun it on one member while all daemons are stopped. With --lost, the remaining members become the voters.' +
-        '\nWithout it, you can change addresses and roles: the command opens $EDITOR, or reads the list from standard' +
+        '\nWithout it, you can change addresses, but not the voters: the command opens $EDITOR, or reads the list from standard' +
         '\ninput if that is not a terminal.' +
         '\n\nIf most voters are damaged, run it on an intact member, and leave the list unchanged. If none is intact, use' +
         '\n--discard-damaged-data, which keeps the list, and says what is lost before it asks for confirmation.' +
         '\n\nFirst run the doctor on another machine. If the other members still run behind a network fault, this command' +
-        '\ncreates a second cluster. Both accept writes, and their data cannot be merged.',
+        '\ncreates a second cluster. They accept writes until they reach this one, which lacks them.',
     )
     .action(
       lazy(async () => (await import('../commands/cluster-edit.js')).editCluster, {

@@ -140,6 +140,8 @@ export const WARNING_EVENTS = {
   'management-certificate-not-loaded':
     "The management server's certificate could not be read or renewed. The daemon keeps the previous one, and retries every minute.",
   'management-file-failed': 'A `@ManagementFiles()` method threw.',
+  'member-declared-lost':
+    'A recovery has continued the cluster without this member, which [has stopped serving](../operate/recover.md#a-lost-machine-comes-back).',
   'member-reaped': 'The leader removed a member that never completed its join. Join it again.',
   'member-reset': 'This member was removed or reset, and has deleted its state or moved it aside.',
   'member-reset-failed':
@@ -165,6 +167,8 @@ export const WARNING_EVENTS = {
     'This member created the recovery archive, so it does not load it. Delete the archive when all members are healthy.',
   'recovery-completed': 'An interrupted recovery was completed.',
   'recovery-loaded': 'A recovery archive replaced the database.',
+  'recovery-rolled-back':
+    'The recovery that had stopped this member was rolled back, so the daemon exits. Start it again.',
   'rejection-during-shutdown':
     'A promise rejection was unhandled during shutdown. Stop your timers in a shutdown hook.',
   'release-behind': 'The cluster runs a newer release. Upgrade this member.',

@@ -120,6 +120,8 @@ export const STATE_LAYOUT = {
   appliedRecoveryArchive: file('recovery_db.applied.tar.gz', PRIVATE),
   recoveryArchiveDigest: file('recovery_db.made-here', PRIVATE),
   lostMembers: file('lost-members.json', PRIVATE, inDatabase),
+  fencedMembers: file('fenced-members.json', PRIVATE, inDatabase),
+  lostMark: file('declared-lost.json', PRIVATE, inDatabase),
   recoveryStaging: folder('recovery_db'),
   recoveryBackup: file('db_backup.<time>.tar.gz', PRIVATE, {
     scope: 'daemon',

@@ -16,6 +16,8 @@ const recordSchema = z.object({
   fingerprint: z.string(),
   /** The marker certificate that has replaced it. */
   certificate: z.string(),
+  /** The signed declarations of this side's recoveries, the newest last. All records have the same ones. */
+  declarations: z.array(z.string()).optional(),
 });
 export type LostMemberRecord = z.output<typeof recordSchema>;
 
@@ -24,6 +26,17 @@ const file = new StateFile({
   format: jsonFormat(z.array(recordSchema)),
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
+
+/** The fingerprints of the members that a recovery has kept, until they have shown that they have loaded its archive. */
+export const fencedMembersFile = new StateFile({
+  entry: STATE_LAYOUT.fencedMembers,
+  format: jsonFormat(z.array(z.string())),
+  onCorrupt: { action: 'ignore' },
+});
+
+export function declarationsIn(records: readonly LostMemberRecord[]): string[] {
+  return records[0]?.declarations ?? [];
+}
 
 export async function readLostMembers(stateDir: string): Promise<LostMemberRecord[]> {
   return (await file.read(path.join(stateDir, 'database'))) ?? [];

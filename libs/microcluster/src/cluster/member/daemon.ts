@@ -29,7 +29,10 @@ import type { MemberRuntime } from './member-runtime.js';
 import { StartupRetry, type StartupRetryDeps } from './startup-retry.js';
 
 /** Starts an initialized member, or resets it if the cluster has removed it. See `restartMember`. */
-export type BringUp = (signal: AbortSignal, waiting: Waiting) => Promise<'member' | 'removed'>;
+export type BringUp = (
+  signal: AbortSignal,
+  waiting: Waiting,
+) => Promise<'member' | 'removed' | 'lost'>;
 
 /** Undoes a bootstrap or join. */
 export interface Rollback {
@@ -258,11 +261,32 @@ export class Daemon implements DaemonView {
       );
       if (forgotten.aborted) return;
       if (outcome === 'member') this.transition({ type: 'opened' });
-      else await this.reset(() => Promise.resolve());
+      else if (outcome === 'removed') await this.reset(() => Promise.resolve());
+      else {
+        await this.stopServing();
+        // Never finish the start, whose remaining hooks expect a database.
+        const ended = anySignal(this.signal, forgotten);
+        await untilAbort(new Promise(() => undefined), ended);
+        ended.throwIfAborted();
+      }
     } catch (error) {
       failed.throwIfAborted();
       if (!forgotten.aborted) throw error;
     }
+  }
+
+  /**
+   * Closes the database for good, because a recovery has declared this member lost. The files and the listeners stay, so
+   * that the operator and the other members can find out why.
+   */
+  async stopServing(): Promise<void> {
+    const { runtime, databaseHooks, hookGate } = this.deps;
+    this.signal.throwIfAborted();
+    this.transition({ type: 'lost' });
+    this.retry.cancel();
+    // Do not wait for the hooks first, because the recovered cluster would lack their writes too.
+    await Promise.all([runtime.closeDatabase(), untilAbort(databaseHooks.close(), this.signal)]);
+    hookGate.closeDatabase();
   }
 
   /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */

@@ -21,6 +21,8 @@ export type LifecycleState =
       readonly isOverdue?: true;
       /** Set while the hooks of a bootstrap, a join or its rollback can use the database. */
       readonly isOpenToHooks?: true;
+      /** Set if a recovery has declared this member lost. The start then never continues. */
+      readonly isDeclaredLost?: true;
     }
   | {
       readonly name: 'waiting';
@@ -51,6 +53,8 @@ export type LifecycleEvent =
   /** A bootstrap or join has opened the database with this release's schema, and continues with its hooks. */
   | { readonly type: 'opened-to-hooks' }
   | { readonly type: 'opened' }
+  /** The member has learned that a recovery has declared it lost. */
+  | { readonly type: 'lost' }
   /** The member's state is being wiped, after a removal or to roll back a failed bootstrap or join. */
   | { readonly type: 'reset' }
   | { readonly type: 'wiped' }
@@ -61,6 +65,16 @@ type Transitions = {
   readonly [Event in LifecycleEvent['type']]: readonly LifecycleState['name'][];
 };
 
+const DECLARED_LOST: LifecycleState = {
+  name: 'starting',
+  obstacle:
+    'a recovery has continued the cluster without this member, which has stopped serving and keeps its data; run "microctl doctor"',
+  notice:
+    'This machine has stopped, because its cluster was recovered without it. It keeps its data. Use the other machines.',
+  isOverdue: true,
+  isDeclaredLost: true,
+};
+
 /** The states in which each event is accepted. */
 const accepted: Transitions = {
   start: ['not-initialised'],
@@ -69,6 +83,7 @@ const accepted: Transitions = {
   wait: ['starting', 'waiting'],
   'opened-to-hooks': ['starting', 'waiting'],
   opened: ['starting', 'waiting'],
+  lost: ['starting', 'waiting', 'ready'],
   reset: ['starting', 'waiting', 'ready'],
   wiped: ['resetting'],
   stop: ['not-initialised', 'starting', 'waiting', 'ready', 'resetting', 'stopping'],
@@ -108,6 +123,8 @@ export function nextState(
       return { name: 'starting', isOpenToHooks: true };
     case 'opened':
       return { name: 'ready' };
+    case 'lost':
+      return DECLARED_LOST;
     case 'reset':
       return { name: 'resetting' };
     case 'wiped':
@@ -127,6 +144,8 @@ export interface DatabaseStatus {
   readonly transactions: boolean;
   /** Set while only hooks and the framework's tables may use the database. */
   readonly isOpenToHooks?: true;
+  /** Set if the member has stopped serving, because a recovery has declared it lost. */
+  readonly isDeclaredLost?: true;
   /** The message of a 503 response. */
   readonly text: string;
   readonly reason?: ErrorReason;
@@ -151,6 +170,7 @@ export function databaseStatus(state: LifecycleState): DatabaseStatus {
         open: false,
         transactions: false,
         ...(state.isOpenToHooks && { isOpenToHooks: true }),
+        ...(state.isDeclaredLost && { isDeclaredLost: true }),
         reason: 'DATABASE_STARTING',
         text: `Database is still starting${state.obstacle === undefined ? '' : `: ${state.obstacle}`}`,
       };

@@ -46,6 +46,8 @@ export interface RuntimeDeps {
 
 /** Opens and closes, in the right order, everything that exists only while this machine is a member. */
 export class MemberRuntime {
+  /** The fingerprints of trusted members with which the database must exchange nothing. See `archive-fence.ts`. */
+  fenced: readonly string[] = [];
   private database: DatabaseRuntime | undefined;
   private activeDomain = 0n;
   private unfollowTrust: (() => void) | undefined;
@@ -264,16 +266,17 @@ export class MemberRuntime {
   }
 
   private tunnelTrust(): TunnelTrust {
-    const { cluster } = this.deps.identity;
+    const { identity, trust } = this.deps;
+    const { cluster } = identity;
+    const fenced = this.fenced.flatMap((fingerprint) => trust.byFingerprint(fingerprint) ?? []);
     return {
-      identity: this.deps.identity.clientIdentity,
+      identity: identity.clientIdentity,
       serving: { certificate: cluster.certificate, privateKey: cluster.privateKey },
-      trustedServers: [...this.deps.identity.trustedClusterCertificates],
-      trustedPeers: this.deps.trust.certificates(),
-      blockedAddresses: this.deps.trust
-        .list()
-        .filter(isLost)
-        .map(({ address }) => address),
+      trustedServers: [...identity.trustedClusterCertificates],
+      trustedPeers: trust
+        .certificates()
+        .filter((pem) => fenced.every(({ certificate }) => certificate !== pem)),
+      blockedAddresses: [...trust.list().filter(isLost), ...fenced].map(({ address }) => address),
     };
   }
 }

@@ -4,22 +4,28 @@
  */
 import { z } from 'zod';
 import type { MemberTarget } from '../../client/endpoint.js';
+import type { RequestOptions } from '../../client/exchange.js';
+import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { getUnverified } from '../../client/unverified-request.js';
 
 /** Go members and earlier releases respond with 404. */
 export const SPLIT_EVIDENCE_PATH = '/core/internal/split-evidence';
 
-/** Fingerprints of member certificates. They reveal no name or address. */
+/** It reveals no name or address. */
 export const splitEvidenceSchema = z.object({
-  /** Of the responding member. */
+  /** The fingerprint of the responding member. */
   member: z.string(),
-  /** Of the members that a recovery has declared lost. */
+  /** The fingerprints of the members that a recovery has declared lost. */
   lost: z.array(z.string()),
+  /** Signed declarations of recoveries. Version 0.6 sends none. */
+  declarations: z.array(z.string()).optional(),
+  /** Whether one of them has stopped the responding member. */
+  stopped: z.boolean().optional(),
 });
 export type SplitEvidence = z.output<typeof splitEvidenceSchema>;
 
 /**
- * Presents no certificate and does not verify the server, so the result must never cause a change.
+ * Presents no certificate and does not verify the server, so only a signed declaration may cause a change.
  *
  * @returns evidence that matches no member if the request fails
  */
@@ -32,4 +38,12 @@ export async function fetchSplitEvidence(
   } catch {
     return { member: '', lost: [] };
   }
+}
+
+/** Like {@link fetchSplitEvidence}, from a verified peer. @throws if the request fails */
+export async function requestSplitEvidence(
+  client: MicroclusterClient,
+  options: RequestOptions,
+): Promise<SplitEvidence> {
+  return splitEvidenceSchema.parse(await client.request('GET', SPLIT_EVIDENCE_PATH, options));
 }

@@ -29,16 +29,19 @@ import { asideName } from '../removal/member-reset.js';
 import type { SelfRepair } from '../repair/self-repair.js';
 import type { UpgradeCoordinator, Waiting } from '../upgrade/upgrade-coordinator.js';
 import { sendUpgradeNotice } from '../upgrade/upgrade-notices.js';
+import { restoreFence } from './archive-fence.js';
 import { certificateFaults } from './certificate-faults.js';
 import { refillTable } from './emptied-table.js';
 import { requireKeyPair } from './is-initialized.js';
 import { requireCompleteConfig, requireSameIdentity } from './identity-mismatch.js';
 import { movedMembers } from './moved-members.js';
+import type { RecoveryEvidence } from './recovery-evidence.js';
 import { isAccepted, untilRejected } from './rejection-watch.js';
 
 export interface RestartDeps extends MoveDeps {
   readonly upgrades: UpgradeCoordinator;
   readonly coreTables: CoreTables;
+  readonly evidence: Pick<RecoveryEvidence, 'found' | 'checkAtStart'>;
   readonly repair: Pick<SelfRepair, 'run'>;
   readonly management: { readonly isEnabled: boolean; readonly hasSetup: boolean };
 }
@@ -47,22 +50,31 @@ export interface RestartDeps extends MoveDeps {
  * Starts the member. If the cluster has removed it in the meantime, moves its state aside and leaves an uninitialized
  * daemon, rather than one that fails at every start.
  *
- * @returns whether the daemon is still a member
+ * @returns whether the daemon is still a member, or a recovery has declared it lost
  * @throws MicroclusterError if the database is unreachable or the member's identity was edited. The process should exit
  * and be restarted.
  */
 export async function restartMember(
   deps: RestartDeps,
-  signal: AbortSignal,
+  canceled: AbortSignal,
   waiting: Waiting,
-): Promise<'member' | 'removed'> {
-  const { identity, logger, state } = deps;
+): Promise<'member' | 'removed' | 'lost'> {
+  const { evidence, identity, logger, state } = deps;
+  const signal = anySignal(canceled, evidence.found);
+  let isListening = false;
   try {
     const move = new MemberMove(deps);
     await new StepRun(deps).run(listenerSteps(deps, move, signal));
+    isListening = true;
     await retryWithoutQuorum(deps, databaseSteps(deps, move, signal, waiting), signal);
+    evidence.found.throwIfAborted();
     return 'member';
   } catch (error) {
+    if (evidence.found.aborted && !canceled.aborted) {
+      // The other members of the old side learn of the recovery from this listener.
+      if (!isListening) await deps.runtime.openListener();
+      return 'lost';
+    }
     if (!isRemovalError(error)) throw error;
     requireSameIdentity(state.path, identity, deps.trust);
     const aside = asideName(currentDate());
@@ -93,7 +105,14 @@ export async function reopenForRollback(deps: RestartDeps, signal: AbortSignal):
 /** No step needs an undo. A failed start closes everything, and leaves the disk as the next start expects it. */
 function listenerSteps(deps: RestartDeps, move: MemberMove, signal: AbortSignal): readonly Step[] {
   return [
-    { done: 'restart:identified', run: () => identify(deps, signal) },
+    {
+      done: 'restart:identified',
+      async run() {
+        await identify(deps, signal);
+        await Promise.all([deps.evidence.checkAtStart(signal), restoreFence(deps, signal)]);
+        signal.throwIfAborted();
+      },
+    },
     {
       done: 'restart:address-settled',
       async run() {

@@ -7,6 +7,7 @@ import {
   splitEvidenceSchema,
   type SplitEvidence,
 } from '../../cluster/peers/split-evidence.js';
+import { RecoveryEvidence } from '../../cluster/start/recovery-evidence.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { integerParameter } from '../../http/core-router/query-parameters.js';
 import {
@@ -40,6 +41,7 @@ export class ReportEndpoints {
     private readonly links: LinkProbe,
     private readonly history: ProblemHistory,
     private readonly election: CollectorElection,
+    private readonly evidence: RecoveryEvidence,
   ) {}
 
   /** The findings of libraries may contain application data, so the scope `status` is not enough. */
@@ -121,7 +123,8 @@ export class ReportEndpoints {
       reply: splitEvidenceSchema,
     },
   })
-  splitEvidence(): Promise<SplitEvidence> {
-    return this.reports.splitEvidence();
+  async splitEvidence(): Promise<SplitEvidence> {
+    const { declarations, hasStopped: stopped } = this.evidence;
+    return { ...(await this.reports.splitEvidence()), declarations, stopped };
   }
 }

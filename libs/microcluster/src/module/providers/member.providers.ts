@@ -21,6 +21,7 @@ import { CoreTables } from '../../cluster/records/core-tables.js';
 import { MemberList } from '../../cluster/records/member-list.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { isInitialized } from '../../cluster/start/is-initialized.js';
+import { RecoveryEvidence } from '../../cluster/start/recovery-evidence.js';
 import { restartMember } from '../../cluster/start/restart.js';
 import { findInterrupted } from '../../cluster/start/undo-interrupted.js';
 import { ContractRunner } from '../../cluster/upgrade/contract-runner.js';
@@ -79,6 +80,14 @@ export const MEMBER_PROVIDERS: Provider[] = [
         logger: args.logger,
       }),
   ),
+  provide(RecoveryEvidence, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    peers: Peers,
+    lifecycle: DaemonState,
+  }),
   provide(
     Daemon,
     {
@@ -100,6 +109,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       management: ManagementServer,
       clockWatch: ClockWatch,
+      evidence: RecoveryEvidence,
       repair: SelfRepair,
       repairs: RepairHistory,
       virtualAddress: EffectiveVirtualAddress,

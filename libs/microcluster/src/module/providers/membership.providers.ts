@@ -14,6 +14,8 @@ import { TrustPropagation } from '../../cluster/peers/trust-propagation.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ConsistencyCheck } from '../../cluster/records/consistency-check.js';
 import { MembershipQueue } from '../../cluster/records/membership-queue.js';
+import { RecoveryEvidence } from '../../cluster/start/recovery-evidence.js';
+import { RecoveryWatch } from '../../cluster/start/recovery-watch.js';
 import { RemovalWatch } from '../../cluster/start/removal-watch.js';
 import { MemberReset } from '../../cluster/removal/member-reset.js';
 import { OnlyMemberReset } from '../../cluster/removal/only-member-reset.js';
@@ -137,6 +139,17 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     daemon: Daemon,
     runtime: MemberRuntime,
     reset: MemberReset,
+  }),
+  provide(RecoveryWatch, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    trust: TrustStore,
+    peers: Peers,
+    daemon: Daemon,
+    runtime: MemberRuntime,
+    coreTables: CoreTables,
+    evidence: RecoveryEvidence,
   }),
   provide(Reaper, {
     args: DAEMON_ARGS,

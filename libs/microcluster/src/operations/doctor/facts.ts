@@ -2,6 +2,7 @@
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import type { InsecurePath } from '../../state/insecure-paths.js';
+import type { LostMark } from '../../state/recovery-declaration.js';
 import type { MemberSummary } from './member-summary.js';
 import type { MemberReport } from './report.js';
 
@@ -35,6 +36,8 @@ export interface Facts {
   readonly members: readonly MemberFacts[];
   /** The members that cannot reach the local member, if it listens on another address than it advertises. */
   readonly unreachableFrom: readonly string[];
+  /** Present if a recovery has stopped the local member. */
+  readonly lostMark?: LostMark | undefined;
   /** The machines that run the other side of a split cluster. */
   readonly otherSide?: readonly SplitMember[];
   /** The local member and cluster certificates, for use when the local daemon gives no report. */
@@ -56,6 +59,8 @@ export interface SplitMember {
   readonly address: string;
   /** Whether its side was recovered without ours. Otherwise ours was recovered without it. */
   readonly isRecovered: boolean;
+  /** Whether it has learned of our recovery, and stopped serving. */
+  readonly hasStopped?: true;
 }
 
 export interface MemberFacts {

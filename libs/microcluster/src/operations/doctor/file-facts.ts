@@ -8,6 +8,7 @@ import { engineFile } from '../../database/engine/recorded-engine.js';
 import { findOnTmpfs } from '../../settings/tmpfs.js';
 import { exposedKeys } from '../../state/certificates/exposed-keys.js';
 import { findInsecurePaths } from '../../state/insecure-paths.js';
+import { lostMarkFile } from '../../state/recovery-declaration.js';
 import type { Facts, FileSystemFault } from './facts.js';
 import { describeCertificate } from './reported-certificate.js';
 
@@ -19,6 +20,7 @@ export type FileFacts = Pick<
   | 'stateDir'
   | 'failedUpdates'
   | 'lastNodes'
+  | 'lostMark'
   | 'exposedKeys'
   | 'recordedKeys'
   | 'insecurePaths'
@@ -50,6 +52,7 @@ export async function readFileFacts({
     stateDir,
     failedUpdates,
     lastNodes: [...(lastNodes ?? [])],
+    lostMark: await lostMarkFile.read(path.join(stateDir, 'database')).catch(() => undefined),
     exposedKeys: readableKeys,
     recordedKeys: recorded.map(({ name, file }) => ({ name, how: 'file', detail: file })),
     insecurePaths,

@@ -37,7 +37,10 @@ export class SplitProbe {
         if (evidence === undefined) return [];
         const isRecovered = evidence.lost.some((fingerprint) => ours.has(fingerprint));
         const isLost = former.some(({ fingerprint }) => fingerprint === evidence.member);
-        return isRecovered || isLost ? [{ name: name || address, address, isRecovered }] : [];
+        const stopped = evidence.stopped === true && { hasStopped: true as const };
+        return isRecovered || isLost
+          ? [{ name: name || address, address, isRecovered, ...stopped }]
+          : [];
       }),
     );
     return found.flat();

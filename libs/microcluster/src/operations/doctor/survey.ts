@@ -41,7 +41,7 @@ export const surveySchema = z.object({
   members: z.array(memberSchema).readonly(),
   unreachableFrom: names,
   otherSide: z
-    .array(endpoint.extend({ isRecovered: z.boolean() }))
+    .array(endpoint.extend({ isRecovered: z.boolean(), hasStopped: flag }))
     .readonly()
     .exactOptional(),
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkEdit } from './check-edit.js';
+import { checkEdit, checkVoters } from './check-edit.js';
 import { formatMembers, parseMembers, type DqliteMember } from './member-records.js';
 
 const c1: DqliteMember = {
@@ -12,6 +12,32 @@ const c2: DqliteMember = { id: 2n, address: '10.0.0.2:9000', role: 'stand-by', n
 const current = [c1, c2];
 /** The ID of c1 after `jq` has rounded it. */
 const ROUNDED = 3_297_041_220_608_546_300n;
+
+describe('the voters of an edit', () => {
+  /** One member for each letter: voter, stand-by or spare (`-`). */
+  const listOf = (roles: string): DqliteMember[] =>
+    roles.split('').map((letter, at) => ({
+      ...c1,
+      name: `c${at + 1}`,
+      role: { v: 'voter', s: 'stand-by' }[letter] ?? 'spare',
+    }));
+
+  it.each([
+    ['v--ss', [], 'cluster edit --lost c2,c3'],
+    ['vvsss', [], 'cluster edit --lost c3'],
+    ['v--vv', ['c2'], 'cluster edit --lost c2,c3'],
+    ['vvvvv', [], 'Cannot promote c4, c5'],
+  ])('cannot become %s with the lost members %j', (roles, lost, message) => {
+    expect(() => checkVoters(listOf('vvvss'), listOf(roles), lost)).toThrow(message);
+  });
+
+  it.each([
+    ['vvv-s', []],
+    ['v--vv', ['c2', 'c3']],
+  ])('can become %s with the lost members %j', (roles, lost) => {
+    expect(() => checkVoters(listOf('vvvss'), listOf(roles), lost)).not.toThrow();
+  });
+});
 
 describe('an edited member list', () => {
   it('may change addresses, roles and order, or nothing at all', () => {

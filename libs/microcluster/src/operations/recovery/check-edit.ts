@@ -38,6 +38,33 @@ export function checkEdit(
 }
 
 /**
+ * The old voters can elect a leader without the new ones. Unless they are declared lost, that leader is trusted, and
+ * replaces the log of the recovered cluster with its own.
+ *
+ * @throws MicroclusterError `BAD_REQUEST` if the voters change in any other way than by the loss of members
+ */
+export function checkVoters(
+  current: readonly DqliteMember[],
+  edited: readonly DqliteMember[],
+  lost: readonly string[],
+): void {
+  const [before = [], after = []] = [current, edited].map((members) =>
+    members.filter(({ role }) => role === 'voter').map(({ name }) => name),
+  );
+  const demoted = before.filter((name) => !after.includes(name) && !lost.includes(name));
+  const promoted = lost.length > 0 ? [] : after.filter((name) => !before.includes(name));
+  if (demoted.length + promoted.length === 0) return;
+  const [change, names] =
+    demoted.length > 0
+      ? [`demote ${demoted.join(', ')}`, [...lost, ...demoted].join(',')]
+      : [`promote ${promoted.join(', ')}`, 'NAMES'];
+  throw badRequest(
+    `Cannot ${change}, because the old voters could then overwrite the recovered data. If members are lost, run ` +
+      `"microctl cluster edit --lost ${names}", or pass the option "lost" in a program. Otherwise, keep the roles`,
+  );
+}
+
+/**
  * Returns the member's exact ID. Tools that store numbers as doubles, such as `jq`, round IDs, so a rounded ID is
  * accepted if the name matches.
  */

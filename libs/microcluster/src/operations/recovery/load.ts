@@ -17,6 +17,7 @@ import { findNewerData, newerDataError, type NewerData } from './newer-data.js';
 import {
   distrustLostMembers,
   dropMemberTablePatch,
+  fenceKeptMembers,
   writeLocalAddress,
   writeTrustedMembers,
 } from './local-records.js';
@@ -132,6 +133,7 @@ export function loadSteps(
       run: () => dropMemberTablePatch(stateDir),
     },
     { name: 'stop trusting the lost members', run: () => distrustLostMembers(stateDir) },
+    { name: 'fence the other members', run: () => fenceKeptMembers(stateDir, self, members) },
     {
       name: 'remove the archive',
       async run() {

@@ -6,7 +6,12 @@ import { moveJournal } from '../../cluster/address-change/move-journal.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { readWithoutLossIfPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { readLostMembers, writeLostMembers } from '../../state/lost-members.js';
+import {
+  declarationsIn,
+  fencedMembersFile,
+  readLostMembers,
+  writeLostMembers,
+} from '../../state/lost-members.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import {
   finishReplacement,
@@ -54,17 +59,36 @@ export async function writeTrustedMembers(
 export async function recordLostMembers(
   stateDir: string,
   lost: readonly LostMember[] = [],
+  declared: readonly string[] = [],
 ): Promise<void> {
   const { entries } = await readTrustFiles(path.join(stateDir, 'truststore'));
   const trusted = [...entries.values()].filter((entry) => !isLost(entry));
-  const earlier = (await readLostMembers(stateDir)).filter(
-    ({ name }) => !trusted.some((entry) => entry.name === name),
-  );
+  const records = await readLostMembers(stateDir);
+  const earlier = records.filter(({ name }) => !trusted.some((entry) => entry.name === name));
   const added = trusted.flatMap(({ name, address, certificate: previous, fingerprint }) => {
     const marker = lost.find((member) => member.name === name);
     return marker === undefined ? [] : [{ ...marker, address, previous, fingerprint }];
   });
-  await writeLostMembers(stateDir, [...earlier, ...added]);
+  const declarations = [...declarationsIn(records), ...declared];
+  await writeLostMembers(
+    stateDir,
+    [...earlier, ...added].map((record) => ({ ...record, declarations })),
+  );
+}
+
+/** Lists the members that must show that they have loaded the archive. That is needed only if some members are lost. */
+export async function fenceKeptMembers(
+  stateDir: string,
+  self: bigint,
+  members: readonly RecoveredMember[],
+): Promise<void> {
+  const { entries } = await readTrustFiles(path.join(stateDir, 'truststore'));
+  const others = [...entries.values()].filter(({ name }) =>
+    members.some((member) => member.name === name && member.id !== self),
+  );
+  if (!others.some(isLost)) return;
+  const kept = others.filter((entry) => !isLost(entry)).map(({ fingerprint }) => fingerprint);
+  await fencedMembersFile.write(path.join(stateDir, 'database'), kept);
 }
 
 /**

@@ -15,10 +15,10 @@ import type { RecoveredMember } from './member-records.js';
 /** The first member has the data, and the bootstrap node ID. */
 export const MEMBERS: readonly RecoveredMember[] = [
   { id: 3_297_041_220_608_546_238n, address: '127.0.0.1:1', role: 'voter', name: 'c1' },
-  { id: 2n, address: '127.0.0.1:2', role: 'voter', name: 'c2' },
+  { id: 2n, address: '127.0.0.1:2', role: 'spare', name: 'c2' },
 ];
 
-/** The same members with swapped addresses. The second is now a spare, so the first forms a quorum alone. */
+/** The same members with swapped addresses. The second is a spare, so the first forms a quorum alone. */
 export const MOVED: readonly RecoveredMember[] = [
   { id: 3_297_041_220_608_546_238n, address: '127.0.0.1:2', role: 'voter', name: 'c1' },
   { id: 2n, address: '127.0.0.1:1', role: 'spare', name: 'c2' },

@@ -3,10 +3,11 @@ import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { engineFile } from '../../database/engine/recorded-engine.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
+import { lostMarkFile } from '../../state/recovery-declaration.js';
 import { generateLostMemberCertificate } from '../../state/trust/lost-member.js';
 import { backUpDatabase } from './archives.js';
 import { completeInterrupted, stepsOf } from './at-start.js';
-import { checkEdit } from './check-edit.js';
+import { checkEdit, checkVoters } from './check-edit.js';
 import { checkDamage } from './damaged-data.js';
 import { rejectRunningMembers } from './running-members.js';
 import type { DqliteMember } from './member-records.js';
@@ -27,8 +28,8 @@ export interface RecoveryOutcome {
 
 export interface RecoveryOptions {
   /**
-   * The names of members that are permanently lost. They are no longer trusted, so if they do come back, they cannot
-   * form a quorum with their stale data.
+   * The names of members that are permanently lost. They are no longer trusted, and stop serving if they come back
+   * and reach the recovered cluster. Without them, the voters cannot change.
    */
   readonly lost?: readonly string[];
   /**
@@ -45,10 +46,10 @@ export interface RecoveryOptions {
 }
 
 /**
- * Rewrites the cluster's member list with new addresses or roles. Members cannot be added or removed. The daemon must
- * be stopped on every member. An interrupted earlier recovery is completed first.
+ * Rewrites the cluster's member list with new addresses or roles. Members cannot be added or removed, and only a lost
+ * voter can be demoted. The daemon must be stopped on every member. An interrupted earlier recovery is completed first.
  *
- * A member that runs behind a network partition goes undetected, and the result is then two clusters.
+ * A member that runs behind a network partition goes undetected, and serves until the partition ends.
  *
  * @param members an edited copy of the list from {@link readOfflineMembers}
  * @throws MicroclusterError with the protocol's message if a check fails; nothing is changed in that case. If the
@@ -71,6 +72,8 @@ export async function recoverFromQuorumLoss(
       await readLocalNodeId(stateDir),
       options.lost ?? [],
     );
+    checkVoters(current, edited, options.lost ?? []);
+    await requireOtherSideLost(stateDir, options.lost ?? []);
     const discardsDamage = checkDamage(stateDir, options.discardDamagedData === true);
     await requireData(path.join(stateDir, 'database'));
     await rejectPendingArchive(stateDir);
@@ -114,6 +117,16 @@ async function resolveLostMembers(
   }
   return Promise.all(
     names.map(async (name) => ({ name, certificate: await generateLostMemberCertificate(name) })),
+  );
+}
+
+/** The side that has declared this member lost does not trust it, and could never be part of its cluster. */
+async function requireOtherSideLost(stateDir: string, lost: readonly string[]): Promise<void> {
+  const { otherSide = [] } = (await lostMarkFile.read(path.join(stateDir, 'database'))) ?? {};
+  if (otherSide.every((name) => lost.includes(name))) return;
+  const names = [...new Set([...otherSide, ...lost])].join(',');
+  throw badRequest(
+    `A recovery has continued the cluster without this member. To discard that side and keep this one, run "microctl cluster edit --lost ${names}"`,
   );
 }
 

@@ -139,6 +139,9 @@ describe('the member whose data the cluster keeps', () => {
     const attempt = (members: typeof MOVED) =>
       recoverFromQuorumLoss(state, members, { contactLimitMs: 2_000 });
     await expect(attempt(MOVED.slice(1))).rejects.toThrow('members cannot be added or removed');
+    await expect(attempt(MOVED.map((member) => ({ ...member, role: 'voter' })))).rejects.toThrow(
+      'Cannot promote c2',
+    );
     const after = (await readdir(state, { recursive: true })).filter((n) => n !== 'node.lock');
     expect(after.toSorted()).toEqual(before);
   });

@@ -10,9 +10,12 @@ import {
 import { discardDamage, NodeDirectory } from '@microcluster/dqlite/internal';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { STATE_LAYOUT } from '../../state/layout.js';
+import { lostMarkFile } from '../../state/recovery-declaration.js';
 import { packDatabase } from './archives.js';
+import { declareLost } from './declare-lost.js';
 import { formatMembers, nodeOf } from './member-records.js';
 import {
+  fenceKeptMembers,
   patchMemberTable,
   recordLostMembers,
   writeLocalAddress,
@@ -45,7 +48,11 @@ export function rewriteSteps(
       name: 'write the list of members',
       run: () => writeFileAtomic(list, formatMembers(members), 0o600),
     },
-    { name: 'record the lost members', run: () => recordLostMembers(stateDir, lost) },
+    {
+      name: 'record the lost members',
+      run: async () =>
+        recordLostMembers(stateDir, lost, await declareLost(stateDir, { members, lost })),
+    },
     {
       name: 'pack the data for the other members',
       async run() {
@@ -74,6 +81,8 @@ export function rewriteSteps(
       name: 'write the member table patch for the next start',
       run: () => patchMemberTable(stateDir, members, lost),
     },
+    { name: 'fence the other members', run: () => fenceKeptMembers(stateDir, self, members) },
+    { name: 'let this member serve again', run: () => lostMarkFile.remove(database) },
     { name: 'remove the plan', run: () => recoveryJournal.end(stateDir) },
   ];
 }

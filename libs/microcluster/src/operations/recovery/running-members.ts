@@ -1,8 +1,13 @@
 /** Checks that no member is running. A new Raft configuration alongside a live one would split the cluster. */
+import path from 'node:path';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { readMemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
+import { fetchSplitEvidence } from '../../cluster/peers/split-evidence.js';
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
+import { readTrustFiles } from '../../state/trust/trust-files.js';
 import type { DqliteMember } from './member-records.js';
 
 /** The timeout for contacting the members, which are all contacted concurrently. */
@@ -28,7 +33,14 @@ export async function rejectRunningMembers(
         return name;
       } catch (error) {
         signal?.throwIfAborted();
-        return isResponse(error) ? name : undefined;
+        if (!isClientError(error, 'UNTRUSTED')) return isResponse(error) ? name : undefined;
+        // The member may have rotated the cluster certificate without this one.
+        const { member } = await fetchSplitEvidence(
+          { address },
+          anySignal(signal, timeLimit(timeoutMs)),
+        );
+        const { entries } = await readTrustFiles(path.join(stateDir, 'truststore'));
+        return [...entries.values()].find(({ fingerprint }) => fingerprint === member)?.name;
       } finally {
         await client.close();
       }

@@ -60,7 +60,8 @@ export class VirtualAddress {
     const { args, effective, daemon, health, listeners } = this.deps;
     if (args.witness) return { status: 'failed' };
     this.checkedAt = performance.now();
-    if (this.releasing === undefined) return daemon.isMember ? health.live() : { status: 'failed' };
+    const isLeaving = this.releasing !== undefined || daemon.databaseStatus().isDeclaredLost;
+    if (!isLeaving) return daemon.isMember ? health.live() : { status: 'failed' };
     this.checksSinceRelease += 1;
     // Close connections first: keepalived removes the address after this failure, and their clients would then hang.
     if (this.checksSinceRelease === FAILURES_TO_ACT && effective.current !== undefined) {
