@@ -5,8 +5,6 @@
 
 /** What each event means and what to do, as Markdown for `docs/reference/errors.md`. */
 export const WARNING_EVENTS = {
-  'access-decorator-ineffective':
-    'A decorator or a guard of the named class [protects less than it appears to](core-api.md#startup-warnings). Its routes may be open to any client. `problem` says what to change.',
   'address-changed': 'This member has moved to its configured address.',
   'address-lost':
     "The machine has lost the member's IP. Restore it, or [change the address](../operate/addresses.md).",
@@ -223,8 +221,6 @@ export const WARNING_EVENTS = {
     'Nest lifecycle hooks have used the database for a long time. No requests are served until they finish.',
   'status-not-saved':
     'The start times of problems could not be saved, so a restart resets them. Check the disk.',
-  'target-ignored':
-    'A client with a token sent `?target=`, and the request ran on this member. Only members and the control socket can forward. Call the other member directly. Logged once for each route.',
   'trust-file-invalid':
     'A damaged file in `truststore/` was skipped. The next heartbeat rewrites it.',
   'trust-files-missing':
