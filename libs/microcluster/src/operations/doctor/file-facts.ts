@@ -41,7 +41,10 @@ export async function readFileFacts({
     new FailedMigrations(stateDir).release().catch(() => undefined),
     stat(socketPath)
       .catch(() => undefined)
-      .then((socket) => findInsecurePaths(stateDir, socket?.gid)),
+      // The group of a private socket has no control.
+      .then((socket) =>
+        findInsecurePaths(stateDir, socket && socket.mode & 0o020 ? socket.gid : undefined),
+      ),
   ]);
   const describeFile = (name: string) =>
     readFile(path.join(stateDir, `${name}.crt`), 'utf8').then(
