@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import { run } from '../../libs/engine/support/run.mjs';
+import { upstreamLibrary } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
 import { WAIT } from '../disk/ballast.js';
 import { untilReady } from '../disk/small-disks.js';
 import type { Daemon } from '../support/daemon.js';
 import { canLimitMemory } from '../support/memory-limit.js';
 import { hasHistory, previousRelease } from '../support/previous-release.js';
+import { REPOSITORY } from '../support/programs.js';
 import {
   APPLICATION,
   form,
@@ -28,7 +30,12 @@ const REBUILD = `${COPY}; DROP TABLE t; ALTER TABLE copy RENAME TO t`;
 const ROLL_BACK = 'nothing was changed, so start the previous release';
 
 /** @param size of both members, or a list with the size of each */
-async function clusterWith(mebibytes: number, size: Size | Size[], release?: string) {
+async function clusterWith(
+  mebibytes: number,
+  size: Size | Size[],
+  release?: string,
+  environment = {},
+) {
   const { cluster, limits } = await machines(
     Array.isArray(size) ? size : [size, size],
     APPLICATION,
@@ -37,7 +44,10 @@ async function clusterWith(mebibytes: number, size: Size | Size[], release?: str
     const program = join(cluster.directory, 'application.mjs');
     await copyFile(APPLICATION, program);
     await symlink(join(release, 'node_modules'), join(cluster.directory, 'node_modules'));
-    for (const member of cluster.members) member.nextProgram = program;
+    for (const member of cluster.members) {
+      member.nextProgram = program;
+      Object.assign(member.nextEnvironment, environment);
+    }
   }
   await form(cluster, cluster.members);
   const [first, second] = cluster.members;
@@ -51,6 +61,7 @@ async function clusterWith(mebibytes: number, size: Size | Size[], release?: str
 async function install(member: Daemon, environment: Record<string, string>): Promise<void> {
   await member.stop();
   member.nextProgram = undefined;
+  delete member.nextEnvironment.MICROCLUSTER_LIBDQLITE;
   Object.assign(member.nextEnvironment, environment);
   member.spawn();
 }
@@ -122,10 +133,14 @@ describe.runIf(canLimitMemory && hasHistory)(
   'a dry run under a leader that reports no limits',
   () => {
     const options = { timeout: 900_000 };
+    const unpatchedCluster = async (mebibytes: number, size: Size | Size[]) =>
+      clusterWith(mebibytes, size, await previousRelease(), {
+        MICROCLUSTER_LIBDQLITE: join(await upstreamLibrary(REPOSITORY), 'lib/libdqlite.so.0'),
+      });
 
     it('passes on a small stand-by if the voters have enough memory', options, async () => {
       const sizes = [1024, 1024, 1024, 512].map((memory) => ({ memory }));
-      const { members } = await clusterWith(60, sizes, await previousRelease());
+      const { members } = await unpatchedCluster(60, sizes);
       const small = members[3];
 
       expect(await dryRun(small, REBUILD)).toMatchObject({ code: 0 });
@@ -135,7 +150,7 @@ describe.runIf(canLimitMemory && hasHistory)(
     });
 
     it('warns if it cannot ask the voters for their memory', options, async () => {
-      const { second } = await clusterWith(0, { memory: 512 }, await previousRelease());
+      const { second } = await unpatchedCluster(0, { memory: 512 });
       const warning = "Warning: the cluster's memory was not checked";
       expect(await dryRun(second, COPY)).toEqual({
         code: 0,
@@ -152,7 +167,7 @@ describe.runIf(canLimitMemory && hasHistory)(
 
     it('fails on a large spare if the voter has too little memory', options, async () => {
       const sizes = [{ memory: 512 }, { memory: 1024 }];
-      const { second } = await clusterWith(60, sizes, await previousRelease());
+      const { second } = await unpatchedCluster(60, sizes);
 
       expect(await dryRun(second, REBUILD)).toEqual({
         code: 1,

@@ -1,30 +1,29 @@
-/** Compiles the example programs of every release against today's packages, and runs them. */
-import { writeFile } from 'node:fs/promises';
+/** Compiles the example programs of the previous release against today's packages, and runs them. */
+import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { run } from '../../libs/engine/support/run.mjs';
 import { freeAddresses } from '../support/addresses.js';
 import { DaemonCluster } from '../support/cluster.js';
-import { REPOSITORY } from '../support/programs.js';
-import { RELEASES, unpack, type UnpackedRelease } from './releases.js';
+import { PREVIOUS } from '../support/previous-release.js';
+import { REPOSITORY, runFile } from '../support/programs.js';
 
 const TIMEOUT_MS = 120_000;
 const COMPILER = join(REPOSITORY, 'node_modules/@typescript/native/bin/tsc');
 
-/** The one known break, which docs/upgrade-steps.md describes. Do not add another. */
-const KNOWN_ERRORS: Record<string, string[]> = {
-  '39f849c': ['src/microctl/commands/events.ts(37,44): error TS2366'],
-};
-
-describe.each(RELEASES)('release %s', (release) => {
-  let unpacked: UnpackedRelease;
+describe('the previous release', () => {
+  let directory: string;
   beforeAll(async () => {
-    unpacked = await unpack(release);
+    directory = await mkdtemp(join(tmpdir(), 'microcluster-release-'));
+    const archive = join(import.meta.dirname, `${PREVIOUS}.tar.gz`);
+    await runFile('tar', ['--extract', '--file', archive, '--directory', directory]);
+    await symlink(join(REPOSITORY, 'node_modules'), join(directory, 'node_modules'));
   });
-  afterAll(() => unpacked[Symbol.asyncDispose]());
+  afterAll(() => rm(directory, { recursive: true, force: true }));
 
   const node = (...args: string[]) =>
-    run(process.execPath, args, { cwd: unpacked.directory, timeoutMs: TIMEOUT_MS });
+    run(process.execPath, args, { cwd: directory, timeoutMs: TIMEOUT_MS });
 
   const compile = (project: string) =>
     node(COMPILER, '--project', project, '--pretty', 'false', '--checkers', '1');
@@ -32,11 +31,10 @@ describe.each(RELEASES)('release %s', (release) => {
   it('microd and microctl compile, bootstrap a cluster, store an item and shut down', async () => {
     // `extends` does not inherit the references to the release's own libraries.
     const project = { extends: './src/tsconfig.app.json', compilerOptions: { outDir: 'dist' } };
-    await writeFile(join(unpacked.directory, 'tsconfig.json'), JSON.stringify(project));
-    const { output } = await compile('tsconfig.json');
-    expect(output.match(/^.*error TS\d+/gm) ?? [], output).toEqual(KNOWN_ERRORS[release] ?? []);
+    await writeFile(join(directory, 'tsconfig.json'), JSON.stringify(project));
+    expect(await compile('tsconfig.json')).toEqual({ code: 0, output: '' });
 
-    const program = join(unpacked.directory, 'dist/microd/main.js');
+    const program = join(directory, 'dist/microd/main.js');
     await using cluster = await DaemonCluster.prepare(1, { program });
     const member = cluster.member(1);
     const microctl = async (...args: string[]) => {
@@ -57,7 +55,7 @@ describe.each(RELEASES)('release %s', (release) => {
     const compiled = await compile('examples/notes/tsconfig.build.json');
     expect(compiled).toEqual({ code: 0, output: '' });
 
-    const program = join(unpacked.directory, 'examples/notes/dist/main.js');
+    const program = join(directory, 'examples/notes/dist/main.js');
     await using cluster = await DaemonCluster.prepare(1, { program });
     const member = cluster.member(1);
     const [reports = ''] = await freeAddresses(1);

@@ -5,10 +5,8 @@ import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { REPOSITORY } from './programs.js';
 
-/** Version 0.5.0. */
-export const PREVIOUS = 'e75fb1f7';
-/** The last release without bound jobs, commands with `--target`, and a virtual address for the whole cluster. */
-export const VERSION_0_4 = '99b051a5';
+/** Version 0.6.0. */
+export const PREVIOUS = '842fb36a';
 
 /** Whether this clone has the commit. A shallow clone lacks it. */
 export function hasCommit(commit: string): boolean {
