@@ -1,10 +1,11 @@
 /**
  * Writes the golden state directories and backups of a release, which every later version must be able to open:
  *
- *   node scripts/golden.mjs [--name FOLDER] [--checkout DIR]
+ *   node scripts/golden.mjs [--name FOLDER] [--checkout DIR] [--cluster]
  *
  * `--checkout` is a built checkout whose `microd` and `microctl` write the files; the default is this one. `--name` is
- * the new folder in test/golden; the default is the version of that checkout. test/golden/README.md lists the files.
+ * the new folder in test/golden; the default is the version of that checkout. `--cluster` writes a stopped cluster of three
+ * to test/golden/clusters instead. test/golden/README.md lists the files.
  */
 import './require-node.mjs';
 import { existsSync } from 'node:fs';
@@ -13,6 +14,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Member } from './demo/member.mjs';
 import { waitFor } from './demo/wait.mjs';
+import { CLUSTER_ADDRESSES, recordCluster } from './golden/cluster.mjs';
 import {
   createApiToken,
   expectLock,
@@ -66,7 +68,11 @@ await main().catch((error) => exitWithError(error.message));
 
 async function main() {
   const { values } = parseArgs({
-    options: { name: { type: 'string' }, checkout: { type: 'string', default: root } },
+    options: {
+      name: { type: 'string' },
+      checkout: { type: 'string', default: root },
+      cluster: { type: 'boolean' },
+    },
   });
   const checkout = resolve(values.checkout);
   if (!existsSync(join(checkout, 'dist/microd/main.js'))) {
@@ -75,15 +81,33 @@ async function main() {
   const { version } = JSON.parse(await readFile(join(checkout, 'package.json'), 'utf8'));
   const name = values.name ?? version;
   if (!/^\w[\w.+-]*$/.test(name)) throw new Error(`"${name}" is not a valid folder name.`);
-  const target = join(root, 'test/golden', name);
+  const target = join(root, 'test/golden', values.cluster ? 'clusters' : '', name);
   if (existsSync(target)) {
     throw new Error(`${target} exists, and golden files never change. Pass another --name.`);
   }
   const { directory } = openScratch('golden');
   const output = join(directory, 'output');
   await mkdir(output);
-  await generate(checkout, directory, output);
+  await (values.cluster ? generateCluster : generate)(checkout, directory, output);
   await publish(output, target);
+}
+
+async function generateCluster(checkout, directory, output) {
+  const hasServices = existsSync(join(checkout, 'src/documents'));
+  const members = Object.entries(CLUSTER_ADDRESSES).map(
+    ([name, address]) =>
+      new Member({
+        name,
+        address,
+        stateDir: join(directory, name),
+        logFile: join(directory, `${name}.log`),
+        root: checkout,
+        arguments: ['--heartbeat=1s', ...(hasServices ? ['--services'] : [])],
+        env: { ...process.env, ...SERVICE_SETTINGS, NO_COLOR: '1' },
+      }),
+  );
+  await recordCluster(members, hasServices);
+  for (const { name } of members) await pack(directory, name, join(output, `${name}.tar.gz`));
 }
 
 async function generate(checkout, directory, output) {

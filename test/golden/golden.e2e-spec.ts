@@ -7,8 +7,10 @@ import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { CLUSTER_ADDRESSES } from '../../scripts/golden/cluster.mjs';
+import { expectEqualCopies, untilHealthy } from '../disk/members.js';
 import { REPOSITORY, runFile } from '../support/programs.js';
-import { Daemon } from '../support/daemon.js';
+import { Daemon, type DaemonOptions } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import {
   argsFor,
@@ -45,26 +47,35 @@ afterAll(() => {
 });
 
 let directory: string;
-let member: Daemon | undefined;
+const daemons: Daemon[] = [];
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'microcluster-golden-'));
 });
 afterEach(async () => {
-  await member?.destroy();
+  await Promise.all(daemons.splice(0).map((daemon) => daemon.destroy()));
   await rm(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 
-async function open(version: string, engine: Engine, ...args: string[]): Promise<Daemon> {
-  const archive = join(import.meta.dirname, version, `${engine}.tar.gz`);
+async function unpack(
+  folder: string,
+  name: string,
+  options: Pick<DaemonOptions, 'address' | 'engine' | 'args'>,
+): Promise<Daemon> {
+  const archive = join(import.meta.dirname, folder, `${name}.tar.gz`);
   await runFile('tar', ['--extract', '--file', archive, '--directory', directory]);
-  member = new Daemon({
-    name: engine,
-    address: ADDRESSES[engine],
-    stateDir: join(directory, engine),
-    logFile: join(directory, `${engine}.log`),
-    engine,
-    args: [...argsFor(version), ...args],
+  const daemon = new Daemon({
+    name,
+    stateDir: join(directory, name),
+    logFile: join(directory, `${name}.log`),
+    ...options,
   });
+  daemons.push(daemon);
+  return daemon;
+}
+
+async function open(version: string, engine: Engine, ...args: string[]): Promise<Daemon> {
+  const options = { address: ADDRESSES[engine], engine, args: [...argsFor(version), ...args] };
+  const member = await unpack(version, engine, options);
   await member.start();
   return member;
 }
@@ -118,6 +129,31 @@ describe.each(withServices)('a member of version %s with the services', (version
       }),
     );
   });
+});
+
+it.each(versions)('three stopped members of version %s start upgraded', async (version) => {
+  const members = await Promise.all(
+    Object.entries(CLUSTER_ADDRESSES).map(([name, address]) =>
+      unpack(`clusters/${version}`, name, { address, args: argsFor(version) }),
+    ),
+  );
+  await Promise.all(members.map((member) => member.start()));
+  await untilHealthy(members);
+
+  const items = ['c1', 'c2', 'c3', 'last'];
+  for (const member of members) {
+    expect(namesOf((await member.request('GET', '/1.0/items')).metadata)).toEqual(items);
+    const name = `new on ${member.name}`;
+    expect(await member.request('POST', '/1.0/items', { name })).toMatchObject({ status: 200 });
+    items.push(name);
+  }
+  if (withServices.includes(version)) {
+    await expect
+      .poll(async () => (await members[2].request('GET', '/1.0/documents')).metadata)
+      .toMatchObject(members.map(({ name }) => ({ name: `${name}.txt`, words: 3 })));
+  }
+  await expectResults(members[0], {});
+  await expectEqualCopies(members[0]);
 });
 
 it('the generator does not overwrite a folder', async () => {

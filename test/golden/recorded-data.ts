@@ -10,7 +10,7 @@ import { eventually } from '../support/eventually.js';
 export const TIMEOUT_MS = 60_000;
 
 export const versions = (await readdir(import.meta.dirname, { withFileTypes: true }))
-  .filter((entry) => entry.isDirectory() && !entry.name.startsWith('.'))
+  .filter((entry) => entry.isDirectory() && /^\d/.test(entry.name))
   .map(({ name }) => name);
 /** These releases had neither the services nor the management server. */
 const WITHOUT_SERVICES = ['0.1.0', '0.1.0-5f95f7c'];
