@@ -7,6 +7,7 @@ import { Readable } from 'node:stream';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { DqliteDataSource } from '@microcluster/dqlite';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { findTemporarySpace, NODE_BYTES } from '../../database/engine/temporary-space.js';
 import { withCopy } from '../../database/migrations/dry-run/database-copy.js';
 import { migrationHistories } from '../../database/migrations/apply/migration-order.js';
 import { ownerLabel, rejectMisplaced } from '../../database/migrations/apply/migrations.js';
@@ -27,7 +28,10 @@ import { withScratchDirectory } from '../../state/wipe.js';
 import type { Migrator } from './migrator.js';
 
 export interface ReplacedMigrationDeps {
-  readonly args: Pick<ParsedDaemonArgs, 'stateDir' | 'updateTrialTimeout' | 'logger'>;
+  readonly args: Pick<
+    ParsedDaemonArgs,
+    'stateDir' | 'minimumFreeBytes' | 'updateTrialTimeout' | 'logger'
+  >;
   readonly dataSource: DqliteDataSource;
   readonly migrator: Migrator;
 }
@@ -90,7 +94,8 @@ async function compareResults(
   });
   const versions = new Map(state.applied);
   for (const { owner, version } of expansions.toReversed()) versions.set(owner, version - 1);
-  return withScratchDirectory(args.stateDir, randomUUID(), (directory) =>
+  const root = await findTemporarySpace(args, NODE_BYTES, 'The check of the migrations');
+  return withScratchDirectory(root, randomUUID(), (directory) =>
     withCopy(directory, dataSource.driver.engine.name, Readable.from([]), signal, (empty) =>
       migrator.withSession(empty, signal, async (session) => {
         await migrator.applyIn(session, { upTo: () => versions });

@@ -4,6 +4,7 @@ import path from 'node:path';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
+import { usingReserve } from '../../database/engine/guarded-engine.js';
 import {
   BOOTSTRAP_MEMBER_ID,
   checkRelease,
@@ -208,7 +209,9 @@ export class UpgradeCoordinator implements MarkedRelease {
     await retryFailedMigration(
       { release, failed: new FailedMigrations(stateDir), notices, logger },
       async (hasFailed) => {
-        if (await this.upgrade(name, hasFailed, signal, waiting)) endsWait = true;
+        // The member must store its release to start, and the operator needs a running member to free space.
+        if (await usingReserve(() => this.upgrade(name, hasFailed, signal, waiting)))
+          endsWait = true;
       },
       signal,
       (failure) => waiting([], failure),

@@ -22,6 +22,7 @@ import {
   ForwardingConnection,
   ForwardingEngine,
   isMemoryShortage,
+  OnDemandAsyncStorage,
   rejectedGrowth,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -52,6 +53,13 @@ export interface Guards {
   readonly growth?: GrowthGuard;
   /** Default: no limit. The tables that `growth` exempts are exempt here too. */
   readonly capacity?: Pick<CapacityGuard, 'isFull' | 'leaderJudges' | 'requireRoom'> | undefined;
+}
+
+const reserveScope = new OnDemandAsyncStorage<true>();
+
+/** Lets the writes of `work` use the reserve of disk space, as deletes do. The engine rejects those that do not fit. */
+export function usingReserve<T>(work: () => Promise<T>): Promise<T> {
+  return reserveScope.run(true, work);
 }
 
 /** Wraps `engine`, so that writes must pass the gates. */
@@ -170,7 +178,7 @@ function requireRoomFor(
   transaction: Transaction,
   { space, growth, capacity }: Guards,
 ): void {
-  const lacksSpace = !transaction.hasBegunWithSpace && !space.hasSpace;
+  const lacksSpace = !transaction.hasBegunWithSpace && !space.hasSpace && !reserveScope.get();
   if (!lacksSpace && growth?.isMemoryLow !== true && capacity?.isFull !== true) return;
   // A delete may free space, and the engine rejects it if it does not fit.
   const needsSpace = (next: string): boolean => isWrite(next) && !isDelete(next);

@@ -13,6 +13,7 @@ import { isMoveCommitted, moveToDqlite } from '../../database/engine/move-to-dql
 import { engineFile } from '../../database/engine/recorded-engine.js';
 import { openStandaloneNode } from '../../database/engine/standalone-node.js';
 import { EMBEDDED_FILE, requireEmbeddedFile } from '../../database/engine/sqlite-runtime.js';
+import { findTemporarySpace, NODE_BYTES } from '../../database/engine/temporary-space.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
 import { isDatabaseFile } from '../../state/database-directory.js';
@@ -22,13 +23,10 @@ import { requireData, spareHasNoDataError } from '../recovery/require-data.js';
 import { withOfflineLock } from '../recovery/offline-lock.js';
 import type { BackupHeader } from './backup-format.js';
 import { takeBackup } from './take-backup.js';
-import { findTemporarySpace } from './temporary-space.js';
 import { writeBackupFile } from './write-backup-file.js';
 
 /** Files that would tie the copy to the original node, or prevent it from starting. */
 const EXCLUDED_FILES = new Set(['node.lock', 'join', 'removed', 'recovering']);
-/** The temporary node preallocates log segments next to the copy. */
-const NODE_BYTES = 32 * 2 ** 20;
 
 /**
  * Backs up the database of a stopped member. Entries at the end of its Raft log are included even if a quorum had not

@@ -9,6 +9,7 @@ import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { CapacityGuard } from '../../database/engine/capacity-guard.js';
 import { readDatabaseSize } from '../../database/engine/database-size.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
+import { findTemporarySpace, type TemporarySpace } from '../../database/engine/temporary-space.js';
 import type { ContentsRecord } from '../../database/copy/contents.js';
 import { readContents } from '../../database/copy/read-contents.js';
 import { TABLE_REGISTRY, type TableRegistry } from '../../database/tables/table-registry.js';
@@ -30,7 +31,6 @@ import { withScratchDirectory } from '../../state/wipe.js';
 import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup } from './sqlite-backup.js';
-import { findTemporarySpace, type TemporarySpace } from './temporary-space.js';
 
 /** The timeout for reading one large table. */
 const STATEMENT_TIMEOUT_MS = 60 * 60_000;

@@ -4,6 +4,7 @@ import { readDatabaseSize } from '../../engine/database-size.js';
 import { freeMemoryForDryRun } from '../../engine/memory-model.js';
 import { processMemory } from '../../engine/process-memory.js';
 import { readSpace } from '../../engine/space-guard.js';
+import { NODE_BYTES } from '../../engine/temporary-space.js';
 
 /**
  * A node stores the contents in both its Raft log and a snapshot, and then does the same with the migrations' writes.
@@ -14,7 +15,7 @@ const MIB = 1024 * 1024;
 /** The size of the database and the free resources, in bytes. */
 export interface Resources {
   readonly database: number;
-  /** Free disk space, excluding the reserve. */
+  /** Free disk space, excluding the reserve and what an empty node takes. */
   readonly disk: number;
   readonly memory: number;
 }
@@ -38,9 +39,10 @@ export async function measureResources(
   reserved: number,
 ): Promise<Resources> {
   const { total, free } = await readDatabaseSize(sql);
+  const unavailable = reserved + (sql.name === 'dqlite' ? NODE_BYTES : 0);
   return {
     database: total - free,
-    disk: Math.max(0, (await readSpace(directory)).free - reserved),
+    disk: Math.max(0, (await readSpace(directory)).free - unavailable),
     memory: (await processMemory(process.pid)).available,
   };
 }

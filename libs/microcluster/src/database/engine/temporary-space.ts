@@ -1,13 +1,15 @@
-/** Finds room for the temporary copy that a backup needs, also when the member's own disk is full. */
+/** Finds room for a temporary database, also when the member's own disk is full. */
 import { access, constants } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { isInMemory } from '@microcluster/dqlite/internal/file-system';
-import { reserveOf } from '../../database/engine/decide-space.js';
-import { processMemory } from '../../database/engine/process-memory.js';
-import { readSpace } from '../../database/engine/space-guard.js';
+import { reserveOf } from './decide-space.js';
+import { processMemory } from './process-memory.js';
+import { readSpace } from './space-guard.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
 const MIB = 2 ** 20;
+/** Even an empty node preallocates log segments. */
+export const NODE_BYTES = 32 * MIB;
 /** A copy in memory must not get the database process killed. */
 const MEMORY_SHARE = 0.75;
 
@@ -23,11 +25,13 @@ export interface TemporarySpace {
 /**
  * Returns the first directory that has room for `bytes`.
  *
+ * @param subject what needs the room, for the error
  * @throws MicroclusterError `FAILED` if none has
  */
 export async function findTemporarySpace(
   { stateDir, backupDir, minimumFreeBytes }: TemporarySpace,
   bytes: number,
+  subject = 'The backup',
 ): Promise<string> {
   const directories = new Set([stateDir, backupDir ?? stateDir, tmpdir(), '/dev/shm']);
   let largest = 0;
@@ -37,7 +41,7 @@ export async function findTemporarySpace(
     largest = Math.max(largest, usable);
   }
   const reason =
-    `The backup needs ${Math.ceil(bytes / MIB)} MiB of temporary space in ${[...directories].join(' or ')}, but only ` +
+    `${subject} needs ${Math.ceil(bytes / MIB)} MiB of temporary space in ${[...directories].join(' or ')}, but only ` +
     `${Math.floor(largest / MIB)} MiB is available; free some disk space, or set TMPDIR to a directory on another disk`;
   throw new MicroclusterError('FAILED', { reason });
 }
