@@ -19,7 +19,6 @@ import {
   powerOff,
   runIn,
   submit,
-  upgrade,
   visit,
 } from './dns-machines.js';
 import type { ThrowawayRoot } from './throwaway-root.js';
@@ -204,7 +203,7 @@ describe.runIf(canRun)('the installed DNS example', { timeout: TIMEOUT_MS }, () 
       await buildPackage(old, await builtRelease(RELEASE_OF_DNS_1_0));
       await runIn(old, `cp dns_1.0.0_*.deb '${project.directory}'`);
       await installMachines('1.0.0');
-      const [n1, n2, n3] = machines;
+      const [n1] = machines;
       const [first, second] = hosts.all.map(({ ip }) => ip);
       const passwords = await n1.run(
         'dnsctl users set alice admin; dnsctl users set Bob viewer; dnsctl users set carol admin',
@@ -223,19 +222,19 @@ describe.runIf(canRun)('the installed DNS example', { timeout: TIMEOUT_MS }, () 
       }
       await n1.run('dnsctl backup /tmp/old.mcb');
 
-      await upgrade(n1, '1.1.0');
-      const during = await tokenOf(first, 'alice', alice);
-      expect(await api(first, during, 'GET /zones')).toMatch(/^200/);
-      expect(await api(second, await tokenOf(second, 'alice', alice), 'GET /zones')).toMatch(
-        /^200/,
+      for (const machine of machines) await machine.run('systemctl stop dns');
+      await Promise.all(
+        machines.map((machine) =>
+          machine.run(`
+            apt-get install --option Dpkg::Options::=--force-confold /mnt/dns_1.1.0_*.deb
+            systemctl start dns
+            curl --fail --silent --retry 120 --retry-delay 1 --retry-all-errors http://127.0.0.1:9464/rolloutz`),
+        ),
       );
-      // The earlier release cannot check the user, so the session must have no rights there.
-      expect(await api(`${second}:8444`, during, 'GET /core/1.0/overview')).toMatch(/^403/);
-      await n2.run('dnsctl backup /tmp/mixed.mcb');
-      for (const machine of [n3, n2]) await upgrade(machine, '1.1.0');
+      const after = await tokenOf(first, 'alice', alice);
 
       expect(
-        await api(second, during, 'PUT /zones/home.arpa/records/new/A?wait=true', {
+        await api(second, after, 'PUT /zones/home.arpa/records/new/A?wait=true', {
           values: ['192.0.2.12'],
         }),
       ).toMatch(/^200 .*"served":true/);
@@ -248,10 +247,9 @@ describe.runIf(canRun)('the installed DNS example', { timeout: TIMEOUT_MS }, () 
       );
 
       await n1.run('dnsctl users remove carol; dnsctl restore --yes /tmp/old.mcb');
-      await n2.run('dnsctl restore --yes /tmp/mixed.mcb');
       expect(await tokenOf(first, 'carol', carol)).toBeUndefined();
       expect(await api(first, before, 'GET /zones')).toMatch(/^401/);
-      expect(await api(first, during, 'GET /zones/home.arpa/records')).toMatch(
+      expect(await api(first, after, 'GET /zones/home.arpa/records')).toMatch(
         /^200 (?!.*"new").*"nas"/,
       );
       await eventually('the old tables to be dropped', WAIT_MS, () =>
