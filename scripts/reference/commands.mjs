@@ -22,7 +22,7 @@ ${flagList(flagsOf(microctl))}
 
 - **Exit status.** A failure, a usage error or a declined confirmation exits with 1. \`doctor\` exits with 2 for a \`critical\` or \`warning\` finding. Ctrl-C exits with 130. After Ctrl-C or a timeout, the daemon may still complete the operation, so check before you retry.
 - **Timeouts.** \`-t, --timeout\` takes seconds or a duration such as \`1m30s\` (units \`ns\` to \`d\`), and \`0\` disables it. It limits the whole command, except prompts. The default, ${USUAL_TIMEOUT} unless stated below, limits each request.
-- **Confirmation.** Destructive commands prompt on a terminal. So do commands that would overwrite a file. Without a terminal, they require \`--yes\`.
+- **Confirmation.** Destructive commands prompt on a terminal. So do commands that would overwrite a file. Without a terminal, they require \`--yes\`, except for \`cluster remove\`.
 - **Formats.** \`json\` and \`yaml\` print the API's objects. \`compact\` omits the borders. \`csv\` has no header, and prefixes spreadsheet formulas with \`'\`.
 
 ## Commands

@@ -56,7 +56,7 @@ describe('an application that provides the CLI', () => {
     ];
     const { stateDir } = await fakeDaemon(...answers.flatMap((answer) => [noName, answer]));
     const terminal = recordingTerminal();
-    const remove = ['--state-dir', stateDir, 'cluster', 'remove', 'c3', '--yes'];
+    const remove = ['--state-dir', stateDir, 'cluster', 'remove', 'c3'];
     for (const _ of answers) await run(remove, environment, terminal, undefined, notes);
 
     const { err } = terminal.printed;

@@ -207,14 +207,14 @@ describe('cluster', () => {
   });
 
   it('remove names the member and passes --force on', async () => {
-    const argv = ['cluster', 'remove', 'c3', '--force', '--yes'];
+    const argv = ['cluster', 'remove', 'c3', '--force'];
     const { requests } = await microctl([server('c1'), nothing], argv);
     expect(requests.at(-1)).toEqual(['DELETE', '/core/1.0/cluster/c3?force=1', undefined]);
   });
 
   it('remove succeeds and warns about each skipped step', async () => {
     const skipped = [{ step: 'reset', reason: 'the member cannot be reached' }];
-    const argv = ['cluster', 'remove', 'c3', '--force', '--yes'];
+    const argv = ['cluster', 'remove', 'c3', '--force'];
     const { code, out, err } = await microctl([server('c1'), { metadata: { skipped } }], argv);
     expect({ code, out }).toEqual({ code: 0, out: '' });
     expect(err).toMatch(
@@ -223,25 +223,17 @@ describe('cluster', () => {
   });
 
   it('remove explains how to rotate the cluster key', async () => {
-    const { err } = await microctl([server('c1'), nothing], ['cluster', 'remove', 'c3', '-y']);
+    const { err } = await microctl([server('c1'), nothing], ['cluster', 'remove', 'c3']);
     expect(err).toMatch(
       /^c3 had the key of the cluster certificate and .* run: microctl --state-dir \S+ certificates renew --cluster\n$/,
     );
   });
 
   it('remove says to rotate the key on another member if the local member was removed', async () => {
-    const { err } = await microctl([server('c3'), nothing], ['cluster', 'remove', 'c3', '-y']);
+    const { err } = await microctl([server('c3'), nothing], ['cluster', 'remove', 'c3']);
     expect(err).toMatch(
       /; to rotate it, on another member, run: microctl certificates renew --cluster\n$/,
     );
-  });
-
-  it('remove needs --yes without a terminal, also with --force', async () => {
-    expect(await microctl([], ['cluster', 'remove', 'c3', '--force'])).toMatchObject({
-      requests: [],
-      code: 1,
-      err: expect.stringContaining('Pass --yes to remove c3'),
-    });
   });
 
   it('remove prompts, and proceeds only on yes', async () => {
@@ -271,7 +263,7 @@ describe('cluster', () => {
   });
 
   it('remove passes the address of a member that exists only in the Raft configuration', async () => {
-    const argv = ['cluster', 'remove', 'c3', '--address', '[::1]:1', '--yes'];
+    const argv = ['cluster', 'remove', 'c3', '--address', '[::1]:1'];
     const { requests } = await microctl([server('c1'), nothing], argv);
     expect(requests.at(-1)).toEqual([
       'DELETE',

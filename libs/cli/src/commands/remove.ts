@@ -42,13 +42,8 @@ export async function removeMember(
     // Continue without a plan if the cluster's records disagree, because the member may still have to be removed.
     const consequences = await plan(settings, name).then(describePlan, () => '');
     terminal.err(consequences);
+    await confirm(settings, `Remove ${name} from the cluster?`, false);
   }
-  await confirm(
-    settings,
-    `Remove ${name} from the cluster?`,
-    options.yes === true,
-    `remove ${name}`,
-  );
   const query = {
     ...(options.force === true && { force: '1' }),
     ...(options.address !== undefined && { address: options.address }),

@@ -116,7 +116,7 @@ export function defineCluster(
     .option('-f, --force', 'remove it even if it is unreachable or a hook fails')
     .option('--address <address>', 'address of a member that exists only in the Raft configuration')
     .option('--dry-run', 'show the effect on quorum and roles, and change nothing')
-    .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
+    .option('-y, --yes', 'skip the confirmation prompt; implied without a terminal')
     .action((name: string, options: RemoveOptions, command: Command) =>
       perform(command, async (settings) => {
         const { removeMember } = await loadOnDemand(() => import('../commands/remove.js'));
