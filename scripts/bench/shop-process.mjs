@@ -50,7 +50,7 @@ async function startMember() {
     stateDir,
     version: '1.0.0',
     entities,
-    extensionsSchema: migrations,
+    migrations,
     typeorm: { sharedCommit: true },
     servers: { web: { public: true, tls: false, serverConfig, maxWriteWaitMs } },
   });

@@ -6,13 +6,11 @@ import { MicroclusterModule, runDaemon } from '@microcluster/nest';
 import { Microcluster } from '@microcluster/nest/client';
 
 const [stateDir, address] = process.argv.slice(2);
-const extensionsSchema = [async (db) => void (await db.execute('CREATE TABLE notes (text)'))];
+const migrations = [async (db) => void (await db.execute('CREATE TABLE notes (text)'))];
 
 class AppModule {}
 Module({
-  imports: [
-    MicroclusterModule.forRoot({ version: '1', stateDir, engine: 'sqlite', extensionsSchema }),
-  ],
+  imports: [MicroclusterModule.forRoot({ version: '1', stateDir, engine: 'sqlite', migrations })],
 })(AppModule);
 
 let app;

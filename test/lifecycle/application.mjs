@@ -109,7 +109,7 @@ Module({
     QueueModule,
     MicroclusterModule.forRoot({
       version: '1',
-      extensionsSchema: [createJobs, ...(scenario === 'next-release' ? [async () => {}] : [])],
+      migrations: [createJobs, ...(scenario === 'next-release' ? [async () => {}] : [])],
       ...(web && {
         servers: { web: { public: true, tls: false, serverConfig: { address: web } } },
       }),

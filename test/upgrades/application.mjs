@@ -121,7 +121,7 @@ Module({
       heartbeatIntervalMs: Number.parseInt(flags.heartbeat ?? '500', 10),
       networkLatencyMs: 100,
       updateTrialTimeout: Number(process.env['UPDATE_TRIAL'] ?? '60000'),
-      extensionsSchema: updates,
+      migrations: updates,
       apiExtensions: extensions,
       servers: { entries: { coreApi: true, serveUnix: true, resources: [EntriesController] } },
     }),

@@ -84,7 +84,7 @@ Module({
       heartbeatIntervalMs: Number.parseInt(flags.heartbeat ?? '500', 10),
       networkLatencyMs: 100,
       entities: [Sale],
-      extensionsSchema: [createSales, countCents].slice(0, release),
+      migrations: [createSales, countCents].slice(0, release),
     }),
   ],
   controllers: [Shop],

@@ -300,7 +300,7 @@ Module({
       logger,
       heartbeatIntervalMs: Number.parseInt(flags.heartbeat ?? '500', 10),
       ...(readyTimeout !== undefined && { timeouts: { ready: Number(readyTimeout) } }),
-      extensionsSchema: [CreateWorkloads, NameOwners].slice(0, release),
+      migrations: [CreateWorkloads, NameOwners].slice(0, release),
       typeorm: { sharedCommit: true },
       hooks: {
         start: () => note('start'),

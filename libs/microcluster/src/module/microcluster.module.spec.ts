@@ -193,11 +193,11 @@ describe('MicroclusterModule', () => {
     expect((await created.inject('/core/1.0/ready')).statusCode).toBe(200);
   });
 
-  describe.each(['migrations', 'extensionsSchema'])('the option %s', (option) => {
+  describe('the option migrations', () => {
     const createNotes: SchemaUpdate = async ({ execute }) => {
       await execute('CREATE TABLE notes (id INTEGER PRIMARY KEY, text TEXT)');
     };
-    const options = { entities: [Note], [option]: [createNotes] };
+    const options = { entities: [Note], migrations: [createNotes] };
 
     it.each<[string, () => DynamicModule]>([
       ['forRoot', () => MicroclusterModule.forRoot({ ...settings(), ...options })],
@@ -212,13 +212,13 @@ describe('MicroclusterModule', () => {
     });
   });
 
-  it('rejects migrations together with extensionsSchema', async () => {
-    const both = { entities: [Note], migrations: [], extensionsSchema: [] };
-    const message = 'migrations and extensionsSchema are the same option, so set only migrations';
+  it('rejects extensionsSchema instead of starting without the migrations', async () => {
+    const old = { entities: [Note], extensionsSchema: [] };
+    const message = 'extensionsSchema must be renamed to migrations';
 
-    expect(() => MicroclusterModule.forRoot({ ...settings(), ...both })).toThrow(message);
+    expect(() => MicroclusterModule.forRoot({ ...settings(), ...old })).toThrow(message);
     await expect(
-      start(MicroclusterModule.forRootAsync({ useFactory: settings, ...both })),
+      start(MicroclusterModule.forRootAsync({ useFactory: settings, ...old })),
     ).rejects.toThrow(message);
   });
 

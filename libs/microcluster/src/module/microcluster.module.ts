@@ -40,20 +40,11 @@ export interface DaemonArgsFactory {
  * The options of `forRootAsync`. Servers, entities, migrations and API extensions are static; a factory creates the
  * rest.
  */
-export interface DaemonArgsAsync extends StaticDaemonArgs {
+export interface DaemonArgsAsync
+  extends StaticDaemonArgs, Pick<AsyncModuleOptions<unknown>, 'inject'> {
   readonly imports?: NonNullable<DynamicModule['imports']>;
-  /** The injection tokens of the factory's arguments. */
-  readonly inject?: readonly (string | symbol | Type)[];
   readonly useFactory?: (...args: never[]) => DynamicDaemonArgs | Promise<DynamicDaemonArgs>;
   readonly useClass?: Type<DaemonArgsFactory>;
-  readonly useExisting?: Type<DaemonArgsFactory>;
-}
-
-/** {@link DaemonArgsAsync} with every injection token that Nest accepts. That type stays narrow, because programs read it. */
-interface DaemonArgsAsyncInput
-  extends
-    Omit<DaemonArgsAsync, 'inject' | 'useExisting'>,
-    Pick<AsyncModuleOptions<unknown>, 'inject'> {
   readonly useExisting?: string | symbol | Type<DaemonArgsFactory> | Abstract<DaemonArgsFactory>;
 }
 
@@ -99,11 +90,7 @@ export class MicroclusterModule {
   }
 
   /** Like {@link forRoot}, but a factory creates the options when the application starts. */
-  static forRootAsync(options: DaemonArgsAsyncInput): DynamicModule;
-  // Keep this overload last, because `Parameters<>` reads the last one.
-  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
-  static forRootAsync(options: DaemonArgsAsync): DynamicModule;
-  static forRootAsync(options: DaemonArgsAsyncInput): DynamicModule {
+  static forRootAsync(options: DaemonArgsAsync): DynamicModule {
     return MicroclusterModule.register(options.imports ?? [], providersOf(options));
   }
 
@@ -150,12 +137,13 @@ export class MicroclusterModule {
   }
 }
 
-function providersOf(options: DaemonArgsAsyncInput): Provider[] {
-  const { entities, migrations, extensionsSchema, apiExtensions, servers } = options;
+function providersOf(options: DaemonArgsAsync): Provider[] {
+  const { entities, migrations, apiExtensions, servers } = options;
   const fixed: StaticDaemonArgs = {
     ...(entities === undefined ? {} : { entities }),
     ...(migrations === undefined ? {} : { migrations }),
-    ...(extensionsSchema === undefined ? {} : { extensionsSchema }),
+    // Pass it on, so that the validation rejects it.
+    ...('extensionsSchema' in options && { extensionsSchema: options.extensionsSchema }),
     ...(apiExtensions === undefined ? {} : { apiExtensions }),
     ...(servers === undefined ? {} : { servers }),
   };

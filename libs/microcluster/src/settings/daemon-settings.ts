@@ -406,8 +406,6 @@ export interface StaticDaemonArgs {
    * with `expand()` or `contract()` to upgrade without an outage. Default: none.
    */
   readonly migrations?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
-  /** Go Microcluster's name for `migrations`. Set only one of the two. Default: none. */
-  readonly extensionsSchema?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
   /**
    * The names of the application's API features, in order. Use lowercase letters, digits and `_`. All members must have
    * the same list, except for names marked with `expand()`. Only append to it. Default: none.

@@ -126,12 +126,8 @@ describe('the options of a daemon', () => {
     [{ socketGroup: 7 }, /^socketGroup must be the name of a group$/],
     [{ allowPreInitCertificateChanges: 'yes' }, /^allowPreInitCertificateChanges must be true or/],
     [{ entities: {} }, /^entities must be an array of entities$/],
-    [{ extensionsSchema: 'x' }, /^extensionsSchema must be an array of migration classes or/],
+    [{ extensionsSchema: [] }, /^extensionsSchema must be renamed to migrations$/],
     [{ migrations: 'x' }, /^migrations must be an array of migration classes or/],
-    [
-      { migrations: [], extensionsSchema: [] },
-      /^migrations and extensionsSchema are the same option/,
-    ],
     [{ apiExtensions: 'x' }, /^apiExtensions must be an array of names$/],
     [{ servers: { a: { coreApi: 1 } } }, /^servers.a.coreApi must be true or false$/],
     [{ servers: { a: { resources: {} } } }, /^servers.a.resources must be an array of controllers/],

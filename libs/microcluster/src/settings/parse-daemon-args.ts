@@ -68,7 +68,6 @@ export interface ParsedDaemonArgs extends Omit<Settings<''>, 'failureDomain'> {
   readonly hooks: object;
   readonly logger: EventLogger;
   readonly entities: NonNullable<StaticDaemonArgs['entities']>;
-  /** From the option `migrations` or its alias `extensionsSchema`. */
   readonly migrations: NonNullable<StaticDaemonArgs['migrations']>;
   readonly apiExtensions: readonly string[];
   readonly servers: NonNullable<StaticDaemonArgs['servers']>;
@@ -119,7 +118,8 @@ const schema = z.object({
   typeorm: typeormOptions.optional(),
   entities: listOf('entities').optional(),
   migrations: listOf('migration classes or functions').optional(),
-  extensionsSchema: listOf('migration classes or functions').optional(),
+  // Go Microcluster's name. Ignoring it would start the application without its tables.
+  extensionsSchema: z.never({ error: 'must be renamed to migrations' }).optional(),
   apiExtensions: z.array(z.string(), { error: 'must be an array of names' }).optional(),
   hooks: z.custom<object>(areHooks, { error: 'must be an object of functions' }).optional(),
   logger: z
@@ -168,9 +168,6 @@ export function parseDaemonArgs(
   for (const { path: field, message } of parsed.error?.issues ?? []) {
     const name = field.join('.');
     if (!problems.has(name)) problems.set(name, message);
-  }
-  if (args.migrations !== undefined && args.extensionsSchema !== undefined) {
-    problems.set('migrations', 'and extensionsSchema are the same option, so set only migrations');
   }
   // Accept other unknown names, because an application may spread its own settings into the options.
   for (const name of Object.keys(args)) {
@@ -221,7 +218,7 @@ export function parseDaemonArgs(
       exactFields: args.logger !== undefined,
     }),
     entities: args.entities ?? [],
-    migrations: args.migrations ?? args.extensionsSchema ?? [],
+    migrations: args.migrations ?? [],
     apiExtensions: args.apiExtensions ?? [],
     servers: args.servers ?? {},
     ...(args.routes !== undefined && { routes: args.routes }),

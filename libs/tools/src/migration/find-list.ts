@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { parseSync, Visitor, type ESTree } from 'rolldown/utils';
 import { isSource } from '../dev/source-watcher.js';
 
-const LIST_NAME = /(?:migrations|extensionsSchema)$/i;
+const LIST_NAME = /migrations$/i;
 
 export interface MigrationList {
   /** Relative to the project. */

@@ -30,7 +30,7 @@ export class Defaults implements OnModuleInit {
   }
 }
 
-export const SHOP: Partial<DaemonArgs> = { entities: [Item], extensionsSchema: [createItems] };
+export const SHOP: Partial<DaemonArgs> = { entities: [Item], migrations: [createItems] };
 
 /** An application with these providers, which may inject the repository of items. */
 export function shopOf(...providers: NonNullable<ModuleMetadata['providers']>): ModuleMetadata {

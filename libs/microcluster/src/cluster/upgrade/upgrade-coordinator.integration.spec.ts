@@ -45,10 +45,10 @@ const secondUpdate: SchemaUpdate = async ({ execute }) => {
 };
 
 /** Creates the gate of a release with these migrations. */
-function gateOf(extensionsSchema: readonly SchemaUpdate[]): UpgradeCoordinator {
+function gateOf(migrations: readonly SchemaUpdate[]): UpgradeCoordinator {
   const logger = new ConsoleLogger({ logLevels: ['fatal'] });
-  const args = parseDaemonArgs({ stateDir, version: '1', extensionsSchema, logger }, {});
-  const versions = { internal: INTERNAL_VERSION, external: extensionsSchema.length };
+  const args = parseDaemonArgs({ stateDir, version: '1', migrations, logger }, {});
+  const versions = { internal: INTERNAL_VERSION, external: migrations.length };
   return new UpgradeCoordinator(args, dataSource, versions, [], new UpgradeNotices(), application);
 }
 

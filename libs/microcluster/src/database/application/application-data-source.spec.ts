@@ -76,7 +76,7 @@ afterEach(async () => {
 /** The application with the given number of migrations. */
 const release = (updates: 1 | 2, providers: (new (...args: never[]) => object)[] = []) =>
   TestApplication.create(
-    { stateDir, entities: [Sale], extensionsSchema: [createSales, CountCents2].slice(0, updates) },
+    { stateDir, entities: [Sale], migrations: [createSales, CountCents2].slice(0, updates) },
     { providers },
   );
 
@@ -178,7 +178,7 @@ describe('the schema', () => {
     await using application = await TestApplication.create({
       stateDir,
       entities: [Sale, LargeSale],
-      extensionsSchema: [createSales, CreateLargeSales3],
+      migrations: [createSales, CreateLargeSales3],
     });
     await application.app.init();
     await application.bootstrap();
