@@ -46,10 +46,6 @@ export interface Statement {
   readonly parameterCount: number;
   readonly beginMode?: 'deferred' | 'immediate' | 'exclusive';
   readonly savepoint?: { readonly action: 'open' | 'release' | 'rollback'; readonly name: string };
-}
-
-/** `Statement` is released, so new fields go here. */
-export interface ClassifiedStatement extends Statement {
   /** Such as `INSERT`, also after WITH. */
   readonly verb: string;
   /** The table of a write, or the object of a schema statement or a pragma. */
@@ -93,7 +89,7 @@ const PERSISTENT_SETTERS = new Set(['USER_VERSION', 'APPLICATION_ID', 'SCHEMA_VE
 /** Limits of the classification cache: the number of entries, and the total length of their SQL. */
 const CACHE_ENTRIES = 1000;
 const CACHE_CHARACTERS = 8_000_000;
-const cache = new Map<string, readonly ClassifiedStatement[]>();
+const cache = new Map<string, readonly Statement[]>();
 let cachedCharacters = 0;
 
 /**
@@ -101,7 +97,7 @@ let cachedCharacters = 0;
  *
  * @throws DqliteError STATEMENT_REFUSED if the statement is unsafe on dqlite, or if there is not exactly one
  */
-export function classify(sql: string): ClassifiedStatement {
+export function classify(sql: string): Statement {
   const statements = classifyAll(sql);
   const [only] = statements;
   if (only === undefined || statements.length > 1) {
@@ -120,7 +116,7 @@ export function classify(sql: string): ClassifiedStatement {
  *
  * @throws DqliteError STATEMENT_REFUSED if one of the statements is unsafe on dqlite
  */
-export function classifyAll(sql: string): readonly ClassifiedStatement[] {
+export function classifyAll(sql: string): readonly Statement[] {
   const cached = cache.get(sql);
   if (cached !== undefined) return cached;
   if (sql.includes('\0')) {
@@ -134,7 +130,7 @@ export function classifyAll(sql: string): readonly ClassifiedStatement[] {
   return statements;
 }
 
-function addToCache(sql: string, statements: readonly ClassifiedStatement[]): void {
+function addToCache(sql: string, statements: readonly Statement[]): void {
   // Do not cache a script. It is classified only once, and may have as many statements as a dump has rows.
   if (statements.length > 1 || sql.length > CACHE_CHARACTERS) return;
   cache.set(sql, statements);
@@ -146,12 +142,12 @@ function addToCache(sql: string, statements: readonly ClassifiedStatement[]): vo
   }
 }
 
-function describe({ sql, tokens }: StatementText): ClassifiedStatement {
+function describe({ sql, tokens }: StatementText): Statement {
   const unsafe = findUnsafe(tokens);
   if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
   const { verb, target } = statementHead({ sql, tokens });
   const followsSchema = tokens.some((_, i) => isStar(tokens, i));
-  const base: ClassifiedStatement = {
+  const base: Statement = {
     verb,
     target,
     sql: withSqliteNumbering(sql),
@@ -182,10 +178,7 @@ function describe({ sql, tokens }: StatementText): ClassifiedStatement {
   return describeTransactionControl(base, tokens);
 }
 
-function describeTransactionControl(
-  base: ClassifiedStatement,
-  tokens: readonly Token[],
-): ClassifiedStatement {
+function describeTransactionControl(base: Statement, tokens: readonly Token[]): Statement {
   const { verb } = base;
   switch (verb) {
     case 'BEGIN': {
@@ -216,7 +209,7 @@ function describeTransactionControl(
   }
 }
 
-function describePragma(base: ClassifiedStatement, tokens: readonly Token[]): ClassifiedStatement {
+function describePragma(base: Statement, tokens: readonly Token[]): Statement {
   const { name, argument } = pragmaOf(tokens);
   const reads = argument === 'none' || (argument === 'call' && READING_CALLS.has(name));
   const writesDatabase = WRITING_PRAGMAS.has(name);

@@ -1,10 +1,10 @@
 import type { SqlStatement } from '../../client/connection/sequence.js';
-import { classify, type ClassifiedStatement } from '../../client/sql/statement.js';
+import { classify, type Statement } from '../../client/sql/statement.js';
 import type { SqlParameter } from '../../values.js';
 
 /** One SQL statement with its parameter values. Every rewrite takes and returns one. Immutable. */
 export class BoundStatement implements SqlStatement {
-  #parsed: ClassifiedStatement | undefined;
+  #parsed: Statement | undefined;
 
   constructor(
     readonly sql: string,
@@ -19,7 +19,7 @@ export class BoundStatement implements SqlStatement {
    *
    * @throws DqliteError `STATEMENT_REFUSED`, as {@link classify} does
    */
-  get parsed(): ClassifiedStatement {
+  get parsed(): Statement {
     return (this.#parsed ??= classify(this.sql));
   }
 
