@@ -553,6 +553,7 @@ describe('events', () => {
       to: { internal: 6, external: 2 },
     },
     { type: 'certificate-updated', ...common, certificate: 'cluster', from: null, to: 'ab' },
+    { type: 'backup-failed', ...common, message: 'A backup failed:\nfull', destination: 's3' },
     { type: 'of-a-later-release', ...common },
     { type: 'member-left', ...common, address: '127.0.0.1:9002', role: 'voter' },
   ];
@@ -572,6 +573,7 @@ describe('events', () => {
         'c2 is online again',
         'c2 upgraded to application schema 2 and framework schema 6 (was application schema 1 and framework schema 6)',
         'c2 presents a new certificate "cluster": ab',
+        'c2: A backup failed: full',
         'c2 left',
       ]
         .map((line) => `${at}${line}\n`)

@@ -111,7 +111,10 @@ export class UpgradeDispatch {
   }
 
   /** The HTTP status with which a public server rejects an upgrade, or `undefined` if it accepts it. */
-  publicRejectionStatus(request: IncomingMessage, listener: ListenerIdentity): number | undefined {
+  private publicRejectionStatus(
+    request: IncomingMessage,
+    listener: ListenerIdentity,
+  ): number | undefined {
     const { gateways, gate, router } = this.deps;
     if (gateways.isOnOtherListener(request, listener)) return 404;
     return router.isReady && gate.isOpenTo(listener.name) ? undefined : 503;
