@@ -25,7 +25,7 @@
 /* A follower can be silent for a few seconds while it applies a large entry. */
 #define OFFLINE_MS 10000
 
-/* snapshot-interval.ts has the same limits for other builds, and their reasons. */
+/* Limits the memory that the log of a large database takes. */
 #define MAX_LOG_BYTES (512 << 20)
 /* A database at its limit takes 2/7 of the capacity, so this is the usual ratio for a disk that is too small for those. */
 #define CAPACITY_TO_LOG_RATIO 14

@@ -6,7 +6,7 @@
 #include "../src/raft/uv.h"
 #include "../src/server.h"
 
-/* snapshot-interval.ts has the same limits for other builds, and their reasons. */
+/* Entries between two snapshots. Fewer would slow down writes. */
 #define MIN_ENTRIES 64
 #define MAX_ENTRIES (64 << 10)
 

@@ -87,7 +87,11 @@ struct microcluster_storage {
 	} hash;
 };
 
-/* measurements.c. snapshot-interval.ts has the same constants for other builds, and their reasons. */
+/*
+ * measurements.c. A snapshot writes the whole database, and the log between two snapshots is held in memory once or
+ * twice. At this ratio, snapshots write four extra bytes for each byte of log, and the log uses at most half as much
+ * memory as the database.
+ */
 #define MICROCLUSTER_DATABASE_TO_LOG_RATIO 4
 #define MICROCLUSTER_MIN_LOG_BYTES (16 << 20)
 uint64_t microcluster_capacity_flags(struct raft *r);
