@@ -86,6 +86,9 @@ async function mismatchesOf(metadata, texts, servers = {}) {
 class Deny {
   canActivate = () => false;
 }
+class Throttle {
+  canActivate = () => true;
+}
 const deny = AccessHandler(() => false);
 
 function subclass(name, Base, onClass = []) {
@@ -155,6 +158,10 @@ describe('the startup fails', () => {
       Wrapping,
       overriding('Handler', controller('Base', [], [deny])),
       overriding('Own', controller('Base', [], [UseGuards(Deny)]), [UseGuards(InitializedGuard)]),
+      overriding('Throttled', controller('Base', [], [deny]), [UseGuards(Throttle)]),
+      overriding('Untrusted', controller('Base', [], [UseGuards(TrustGuard)]), [
+        UseGuards(Throttle),
+      ]),
       overriding('Trust', controller('Base', [], [UseGuards(TrustGuard)])),
       overriding('Audited', controller('Base', [], [deny]), [Post()], [RequireScope('status')]),
       overriding('State', controller('Base', [], [UseGuards(InitializedGuard)]), [], early),
@@ -166,9 +173,16 @@ describe('the startup fails', () => {
     const mismatches = await mismatchesOf(
       { controllers },
       [
-        ...['Wrapping', 'Handler', 'Own', 'Trust', 'Audited', 'State'].map(
-          (name) => `${name}.first() has lost a guard`,
-        ),
+        ...[
+          'Wrapping',
+          'Handler',
+          'Own',
+          'Throttled',
+          'Untrusted',
+          'Trust',
+          'Audited',
+          'State',
+        ].map((name) => `${name}.first() has lost a guard`),
         '@AllowUntrusted() overrides TrustGuard on SameMethod.first()',
         '@PreInit() overrides InitializedGuard on SameClass',
         '@PreInit() overrides InitializedGuard on Listed',
@@ -188,7 +202,7 @@ describe('the startup fails', () => {
     ];
 
     const mismatches = await mismatchesOf(
-      { controllers },
+      { controllers, providers: [{ provide: APP_GUARD, useClass: Throttle }] },
       [
         'could call PartlyOpen.second()',
         'could call OnWeb.second()',
@@ -323,15 +337,12 @@ describe('the startup accepts', () => {
     expect(await problemsOf({ controllers, providers }, servers)).toEqual([]);
   });
 
-  it.each([TrustGuard, Deny])(
-    '@AllowUntrusted() on a public server with a global %o',
-    async (useClass) => {
-      const controllers = [controller('PartlyOpen', [], [AllowUntrusted()])];
-      const providers = [{ provide: APP_GUARD, useClass }];
+  it('@AllowUntrusted() on a public server with a global TrustGuard', async () => {
+    const controllers = [controller('PartlyOpen', [], [AllowUntrusted()])];
+    const providers = [{ provide: APP_GUARD, useClass: TrustGuard }];
 
-      expect(await problemsOf({ controllers, providers })).toEqual([]);
-    },
-  );
+    expect(await problemsOf({ controllers, providers })).toEqual([]);
+  });
 });
 
 it.each([

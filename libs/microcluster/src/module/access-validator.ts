@@ -199,10 +199,13 @@ function* lostGuards(served: ServedClass, name: string, method: object): Generat
     return replaced === undefined ? [] : guardsOn(replaced);
   });
   const { allowUntrusted, allowedBeforeInit } = flagsOn(undefined, method);
+  const handlers = lineageOf(type).flatMap(({ prototype }) => accessHandlersOn(prototype, name));
+  // Another guard, such as a throttler, may admit every caller, so it cannot replace one of these.
+  const isOurs = (guard: object): boolean => isA(guard, TrustGuard) || handlers.includes(guard);
   const isReplaced = (guard: object): boolean =>
     checksState(guard)
       ? allowedBeforeInit === true || guardsOn(method).some(checksState)
-      : allowUntrusted === true || guardsOn(method).some(checksCaller);
+      : allowUntrusted === true || guardsOn(method).some(isOurs(guard) ? isOurs : checksCaller);
   const isLost = (guard: object): boolean =>
     !isRedundant(guard, served, method) && !isReplaced(guard) && !guardsOn(type).includes(guard);
   if ([...declared, ...accessHandlersOn(type.prototype, name)].some(isLost)) {
@@ -221,8 +224,10 @@ function* unprotectedHandler(
   const all = [...served.globalGuards, ...guards];
   const isPartlyOpen = (): boolean =>
     handlersOf(type).some(([, other]) => flagsOn(type, other).allowUntrusted);
-  if (isPublic && !isInternal && !allowUntrusted && !all.some(checksCaller) && isPartlyOpen()) {
-    yield `A public server does not check trust, so any client could call ${route} although it lacks @AllowUntrusted(). Add that decorator or a guard, or move the class to another listener.`;
+  // Any other global guard ignores the exemption, and may be a throttler that admits every caller.
+  const isGuarded = guards.some(checksCaller) || all.some((guard) => isA(guard, TrustGuard));
+  if (isPublic && !isInternal && !allowUntrusted && !isGuarded && isPartlyOpen()) {
+    yield `A public server does not check trust, so any client could call ${route} although it lacks @AllowUntrusted(). Add that decorator, put a guard on the method or its class, or move the class to another listener.`;
   }
   // A server that opens early exempts the controllers that are assigned to it from a global guard.
   const needsDatabase = (listeners.length > 0 ? guards : all).some(checksState);
