@@ -33,6 +33,9 @@ it.each([
 
 it('rejects any unknown variable of ours that holds an age key while no recipients are set', () => {
   expect(() => parse({ MICROCLUSTER_PUBLIC_KEY: KEY })).toThrow(`Did you mean ${RECIPIENTS}?`);
+  expect(() => parse({ BACKUP_RECIPIENTS: KEY, MICROCLUSTER_BACKUP_DIRECTORY: '/b' })).toThrow(
+    `Did you mean ${RECIPIENTS}?`,
+  );
   expect(parse({ SOPS_AGE_RECIPIENTS: KEY }).ignoredSettings).toEqual([]);
 });
 

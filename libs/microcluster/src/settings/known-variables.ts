@@ -37,7 +37,8 @@ export const KNOWN_VARIABLES: readonly string[] = [
 const SERVICE_LINK =
   /^\w+_(?:SERVICE_(?:HOST|PORT\w*)=|PORT_\d+_(?:TCP|UDP|SCTP)\w*=|PORT=(?:tcp|udp|sctp):|NAME=\/|ENV_)/;
 /** Matches `NAME=value` for an attempt to set the recipients under any name, which would leave backups unencrypted. */
-const ANY_RECIPIENTS = /^(?=MICROCLUSTER_).*(?:BACKUP.*RECIPIENT.*=|=\W*age1)/i;
+const ANY_RECIPIENTS =
+  /^MICROCLUSTER_.*(?:BACKUP.*RECIPIENT.*=|=\W*age1)|^BACKUPS?_RECIPIENTS?=\W*age1/i;
 /** Two swapped letters in a name of four still reach this. */
 const MIN_SIMILARITY = 0.4;
 
