@@ -38,7 +38,7 @@ async function load(from: Daemon, to: Daemon, file = ARCHIVE): Promise<void> {
   await to.control('cluster', 'load', '--discard-newer-data');
 }
 
-const all = (action: 'start' | 'kill', ...members: Daemon[]) =>
+const all = (action: 'start' | 'stop' | 'kill', ...members: Daemon[]) =>
   Promise.all(members.map((member) => member[action]()));
 
 describe('two of three members that were declared lost', TEST, () => {
@@ -194,5 +194,29 @@ it(
     await load(c1, c4, 'recovery_db.applied.tar.gz');
     await c4.start();
     expect(await itemsAt(c4)).toEqual(['recovered']);
+  },
+);
+
+it(
+  'can be repeated on a kept member that it has stopped, and that has newer data',
+  TEST,
+  async () => {
+    await using cluster = await DaemonCluster.form(3);
+    const [c1, c2, c3] = cluster.members;
+    await cluster.settled();
+    await c1.stop();
+    await write(c2, 'newer');
+    await all('kill', c2, c3);
+    await c1.control('cluster', 'edit', '--lost', 'c3', '--yes');
+    for (const member of [c1, c2]) member.spawn();
+    await expectStopped(c2);
+    await all('stop', c1, c2);
+
+    expect((await c2.tryControl('cluster', 'edit', '--lost', 'c1', '--yes')).err).toContain('c3');
+    await c2.control('cluster', 'edit', '--lost', 'c3', '--yes');
+    await load(c2, c1);
+    await all('start', c1, c2);
+
+    expect(await itemsAt(c1)).toEqual(['newer']);
   },
 );

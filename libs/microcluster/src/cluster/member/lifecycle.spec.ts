@@ -89,3 +89,13 @@ describe('the lifecycle', () => {
     );
   });
 });
+
+it.each<LifecycleEvent>([
+  { type: 'delay' },
+  { type: 'wait', blockedBy: [] },
+  { type: 'opened-to-hooks' },
+])('keeps a member declared lost after the event $type', (late) => {
+  const lost = nextState({ name: 'ready' }, { type: 'lost' });
+
+  expect(nextState(lost, late)).toMatchObject({ isDeclaredLost: true });
+});

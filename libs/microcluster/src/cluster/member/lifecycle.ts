@@ -101,6 +101,8 @@ export function nextState(
   if (!accepted[event.type].includes(state.name)) {
     return undefined;
   }
+  // A step that was running when the member stopped may still report its progress.
+  if (state === DECLARED_LOST && event.type !== 'stop' && event.type !== 'reset') return state;
   switch (event.type) {
     case 'start':
       return { name: 'starting' };

@@ -112,7 +112,11 @@ export class RecoveryEvidence {
       (it) => DECLARATION.read(it)?.claims ?? [],
     );
     const overrulers = this.overrulers(recoveries);
-    const asked = [...members, ...overrulers.slice(-MAX_ASKED)];
+    const formerAddresses = overrulers.filter(({ address }) => {
+      const member = trust.byAddress(address);
+      return member === undefined || isLost(member);
+    });
+    const asked = [...members, ...formerAddresses.slice(-MAX_ASKED)];
     if (asked.length === 0) return undefined;
     const timeout = anySignal(signal, timeLimit(args.timeouts.probe));
     const responses = await Promise.all(

@@ -69,13 +69,14 @@ export class RecoveryWatch {
       : scaledMs(PAUSE_MS, 100, peers.others().length);
   }
 
-  /** A round stores one time for all members that have responded. Without a leader, all members count as silent. */
+  /** The times of one round differ only under a Go leader. Without a leader, all members count as silent. */
   private silentMembers(): TrustedMember[] {
     const { args, coreTables, daemon, identity, peers } = this.deps;
     const others = peers.others().filter((member) => !isLost(member));
     const seen = daemon.databaseStatus().transactions ? coreTables.lastSeenMembers() : undefined;
     if (!seen || performance.now() - seen.at > 2 * args.heartbeatIntervalMs) return others;
     const times = new Map(seen.rows.map(({ name, heartbeat }) => [name, heartbeat.getTime()]));
-    return others.filter(({ name }) => times.get(name) !== times.get(identity.name));
+    const lastRound = (times.get(identity.name) ?? Infinity) - args.heartbeatIntervalMs / 2;
+    return others.filter(({ name }) => (times.get(name) ?? 0) < lastRound);
   }
 }

@@ -60,7 +60,7 @@ export function checkVoters(
       : [`promote ${promoted.join(', ')}`, 'NAMES'];
   throw badRequest(
     `Cannot ${change}, because the old voters could then overwrite the recovered data. If members are lost, run ` +
-      `"microctl cluster edit --lost ${names}", or pass the option "lost" in a program. Otherwise, keep the roles`,
+      `"microctl cluster edit --lost ${names}", or pass the option "lost" in a program. Change addresses in a second edit, and keep the roles`,
   );
 }
 

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { engineFile } from '../../database/engine/recorded-engine.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
-import { lostMarkFile } from '../../state/recovery-declaration.js';
+import { DECLARATION, lostMarkFile } from '../../state/recovery-declaration.js';
 import { generateLostMemberCertificate } from '../../state/trust/lost-member.js';
 import { backUpDatabase } from './archives.js';
 import { completeInterrupted, stepsOf } from './at-start.js';
@@ -73,7 +73,7 @@ export async function recoverFromQuorumLoss(
       options.lost ?? [],
     );
     checkVoters(current, edited, options.lost ?? []);
-    await requireOtherSideLost(stateDir, options.lost ?? []);
+    await requireOtherSideLost(stateDir, current, options.lost ?? []);
     const discardsDamage = checkDamage(stateDir, options.discardDamagedData === true);
     await requireData(path.join(stateDir, 'database'));
     await rejectPendingArchive(stateDir);
@@ -120,13 +120,24 @@ async function resolveLostMembers(
   );
 }
 
-/** The side that has declared this member lost does not trust it, and could never be part of its cluster. */
-async function requireOtherSideLost(stateDir: string, lost: readonly string[]): Promise<void> {
-  const { otherSide = [] } = (await lostMarkFile.read(path.join(stateDir, 'database'))) ?? {};
+/**
+ * The side that has declared this member lost does not trust it, and could never be part of its cluster. A member that
+ * the recovery has kept can repeat that recovery instead.
+ */
+async function requireOtherSideLost(
+  stateDir: string,
+  members: readonly DqliteMember[],
+  lost: readonly string[],
+): Promise<void> {
+  const mark = await lostMarkFile.read(path.join(stateDir, 'database'));
+  if (mark === undefined) return;
+  const ids = DECLARATION.read(mark.declaration)?.claims.lost ?? [];
+  const declared = members.filter(({ id }) => ids.includes(String(id))).map(({ name }) => name);
+  const otherSide = mark.isKept ? declared : mark.otherSide;
   if (otherSide.every((name) => lost.includes(name))) return;
   const names = [...new Set([...otherSide, ...lost])].join(',');
   throw badRequest(
-    `A recovery has continued the cluster without this member. To discard that side and keep this one, run "microctl cluster edit --lost ${names}"`,
+    `A recovery has continued the cluster without this member. To keep this member's data instead, run "microctl cluster edit --lost ${names}"`,
   );
 }
 
