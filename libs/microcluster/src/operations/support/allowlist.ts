@@ -38,6 +38,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'disk_free',
   'disk_total',
   'disk_full',
+  'disk_is_tmpfs',
   'disk_lacks_inodes',
   'memory',
   'memory_error',
