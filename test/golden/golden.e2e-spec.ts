@@ -131,6 +131,12 @@ describe.each(withServices)('a member of version %s with the services', (version
   });
 });
 
+async function expectDocuments(members: readonly Daemon[]): Promise<void> {
+  await expect
+    .poll(async () => (await members[2].request('GET', '/1.0/documents')).metadata)
+    .toMatchObject(members.map(({ name }) => ({ name: `${name}.txt`, words: 3 })));
+}
+
 it.each(versions)('three stopped members of version %s start upgraded', async (version) => {
   const members = await Promise.all(
     Object.entries(CLUSTER_ADDRESSES).map(([name, address]) =>
@@ -147,11 +153,7 @@ it.each(versions)('three stopped members of version %s start upgraded', async (v
     expect(await member.request('POST', '/1.0/items', { name })).toMatchObject({ status: 200 });
     items.push(name);
   }
-  if (withServices.includes(version)) {
-    await expect
-      .poll(async () => (await members[2].request('GET', '/1.0/documents')).metadata)
-      .toMatchObject(members.map(({ name }) => ({ name: `${name}.txt`, words: 3 })));
-  }
+  if (withServices.includes(version)) await expectDocuments(members);
   await expectResults(members[0], {});
   await expectEqualCopies(members[0]);
 });
