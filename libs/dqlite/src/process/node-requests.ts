@@ -1,16 +1,15 @@
 /** A minimal client for the few requests that supervision sends to a node (dqlite-protocol.md, "Requests"). */
 import { finished, type Duplex } from 'node:stream';
 import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
+import { toError } from '../errors/thrown.js';
 import {
-  HEADER_BYTES,
-  PROTOCOL_VERSION,
-  REQUEST_TYPE,
-  RESPONSE_TYPE,
-  WORD,
-} from '../wire/constants.js';
+  encodeHandshake,
+  encodeRequest,
+  FrameDecoder,
+  type Request,
+  type Response,
+} from '../wire/index.js';
 
-const VOTER = 0n;
-const SPARE = 2n;
 /** Far more than the member list of any cluster. */
 const MAX_BODY_BYTES = 1 << 20;
 
@@ -31,34 +30,28 @@ export class NodeRequests {
     this.#stream = stream;
     this.#signal = signal;
     stream.on('error', () => stream.destroy());
-    stream.write(word(PROTOCOL_VERSION));
+    stream.write(encodeHandshake());
   }
 
   /** Returns the leader that this node knows. The ID is 0 and the address is empty if it knows none. */
   async leader(): Promise<{ readonly id: bigint; readonly address: string }> {
-    const body = await this.#request(REQUEST_TYPE.leader, 0n, RESPONSE_TYPE.server);
-    return { id: body.readBigUInt64LE(0), address: textAt(body, WORD).text };
+    const { id, address } = await this.#request({ type: 'leader' }, 'server');
+    return { id, address };
   }
 
   /** Returns the node's Raft configuration, which is empty if the node has not been added to a cluster yet. */
   async members(): Promise<RaftMember[]> {
-    const body = await this.#request(REQUEST_TYPE.cluster, 1n, RESPONSE_TYPE.servers);
-    const members: RaftMember[] = [];
-    let offset = WORD;
-    for (let left = body.readBigUInt64LE(0); left > 0n; left -= 1n) {
-      const { text, end } = textAt(body, offset + WORD);
-      const id = body.readBigUInt64LE(offset);
-      const role = body.readBigUInt64LE(end);
-      members.push({ id, address: text, isVoter: role === VOTER, isSpare: role === SPARE });
-      offset = end + WORD;
-    }
-    return members;
+    const { servers } = await this.#request({ type: 'cluster' }, 'servers');
+    return servers.map(({ id, address, role }) => ({
+      id,
+      address,
+      isVoter: role === 'voter',
+      isSpare: role === 'spare',
+    }));
   }
 
   async weight(): Promise<bigint> {
-    return (await this.#request(REQUEST_TYPE.describe, 0n, RESPONSE_TYPE.metadata)).readBigUInt64LE(
-      WORD,
-    );
+    return (await this.#request({ type: 'describe' }, 'metadata')).weight;
   }
 
   /**
@@ -67,30 +60,30 @@ export class NodeRequests {
    * @throws Error if the transfer fails
    */
   async transferLeadership(id: bigint): Promise<void> {
-    await this.#request(REQUEST_TYPE.transfer, id, RESPONSE_TYPE.empty);
+    await this.#request({ type: 'transfer', id }, 'empty');
   }
 
   close(): void {
     this.#stream.destroy();
   }
 
-  async #request(type: number, argument: bigint, expected: number): Promise<Buffer> {
-    const header = Buffer.alloc(HEADER_BYTES);
-    header.writeUInt32LE(1, 0);
-    header[4] = type;
-    this.#stream.write(Buffer.concat([header, word(argument)]));
-    const { type: actual, body } = await this.#response();
-    if (actual === RESPONSE_TYPE.failure) throw new Error(textAt(body, WORD).text);
-    if (actual !== expected)
-      throw new Error(`the node sent an unexpected response of type ${actual}`);
-    return body;
+  async #request<T extends Response['type']>(
+    request: Request,
+    expected: T,
+  ): Promise<Extract<Response, { type: T }>> {
+    this.#stream.write(encodeRequest(request));
+    const response = await this.#response();
+    if (response.type === 'failure') throw new Error(response.message);
+    if (response.type !== expected)
+      throw new Error(`the node sent an unexpected response of type '${response.type}'`);
+    return response as Extract<Response, { type: T }>;
   }
 
-  #response(): Promise<{ type: number; body: Buffer }> {
+  #response(): Promise<Response> {
     const stream = this.#stream;
     const signal = this.#signal;
     return new Promise((resolve, reject) => {
-      let received = Buffer.alloc(0);
+      const decoder = new FrameDecoder({ maxBodyBytes: MAX_BODY_BYTES });
       const settle = () => {
         removeAbortHandler(signal, onAbort);
         stopWatching();
@@ -102,13 +95,14 @@ export class NodeRequests {
         reject(error);
       };
       const onData = (chunk: Buffer) => {
-        received = Buffer.concat([received, chunk]);
-        if (received.length < HEADER_BYTES) return;
-        const length = received.readUInt32LE(0) * WORD;
-        if (length > MAX_BODY_BYTES) fail(new Error("the node's response is too large"));
-        if (received.length < HEADER_BYTES + length) return;
-        settle();
-        resolve({ type: received.readUInt8(4), body: received.subarray(HEADER_BYTES) });
+        try {
+          const [response] = decoder.push(chunk);
+          if (response === undefined) return;
+          settle();
+          resolve(response);
+        } catch (error) {
+          fail(toError(error));
+        }
       };
       const onClose = () => fail(new Error('the node closed the connection'));
       const onAbort = () => fail(new Error('the node did not respond in time'));
@@ -120,17 +114,4 @@ export class NodeRequests {
       else stream.resume();
     });
   }
-}
-
-function word(value: bigint): Buffer {
-  const bytes = Buffer.alloc(WORD);
-  bytes.writeBigUInt64LE(value);
-  return bytes;
-}
-
-function textAt(body: Buffer, offset: number): { text: string; end: number } {
-  const nul = body.indexOf(0, offset);
-  if (nul < 0) throw new Error('the node sent an unterminated string');
-  const end = offset + Math.ceil((nul + 1 - offset) / WORD) * WORD;
-  return { text: body.toString('utf8', offset, nul), end };
 }
