@@ -1,5 +1,6 @@
 /** One database process: spawns it, sends it requests and sockets, and stops it. */
 import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Socket } from 'node:net';
@@ -25,7 +26,6 @@ import { SocketQueue } from './socket-queue.js';
 /** What a response carries, depending on the request. */
 interface Result extends Results {
   readonly socket?: Socket | undefined;
-  readonly index?: bigint;
 }
 
 type Settle = (outcome: Error | Result) => void;
@@ -261,7 +261,7 @@ export class DatabaseChild {
   }
 
   #receive(value: unknown, socket: Socket | undefined): void {
-    const message = parseFromChild(value);
+    const message = parseFromChild(value, 'message');
     if (message.type === 'ping') {
       this.#send({ type: 'pong' });
       return;
@@ -292,13 +292,7 @@ export class DatabaseChild {
 /** Waits briefly for the remaining stderr output of a process that has exited. */
 async function drainStderr({ stderr }: ChildProcess): Promise<void> {
   if (stderr === null || stderr.closed) return;
-  await new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, STDERR_DRAIN_MS);
-    stderr.once('close', () => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
+  await once(stderr, 'close', { signal: timeLimit(STDERR_DRAIN_MS) }).catch(() => undefined);
 }
 
 /**

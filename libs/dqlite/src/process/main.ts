@@ -135,13 +135,13 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'dial':
       try {
-        send({ type: 'dialed', request: message.request }, runner.connectToNode());
+        send({ type: 'done', request: message.request }, runner.connectToNode());
       } catch (error) {
         send({ type: 'failed', request: message.request, ...serializeError(error) });
       }
       break;
     case 'waiting-index':
-      send({ ...message, index: runner.waitingIndex });
+      await respond(message.request, () => ({ index: runner.waitingIndex }));
       break;
     case 'accept':
       if (socket !== undefined) runner.acceptRaw(socket, Buffer.from(message.head));
@@ -174,7 +174,7 @@ process.title = 'microcluster-database';
 endLostPeers();
 
 process.on('message', (value: unknown, socket: unknown) => {
-  void handle(parseToChild(value), socket instanceof Socket ? socket : undefined);
+  void handle(parseToChild(value, 'message'), socket instanceof Socket ? socket : undefined);
 });
 process.on('disconnect', () => void exitWithParent());
 // Poll too, because Node defers 'disconnect' while it is receiving a message, and may then never emit it.

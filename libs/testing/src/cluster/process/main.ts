@@ -65,7 +65,7 @@ async function reportLeadership(request: number): Promise<void> {
 }
 
 process.on('message', (value: unknown) => {
-  const message = parseToMember(value);
+  const message = parseToMember(value, 'message');
   if (message.type === 'start') void start(message);
   else if (message.type === 'address') addresses.receive(message.purpose, message.address);
   else void reportLeadership(message.request);

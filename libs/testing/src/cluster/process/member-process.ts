@@ -42,7 +42,7 @@ export class MemberProcess {
       return how;
     });
     this.child.on('message', (value: unknown) => {
-      this.receive(parseFromMember(value)).catch(this.onStarted);
+      this.receive(parseFromMember(value, 'message')).catch(this.onStarted);
     });
     this.begin();
   }

@@ -1,4 +1,5 @@
 /** The IPC messages between the test and a member's process, and their parsers. */
+import { parsers } from '@microcluster/dqlite/internal';
 import type { Routes } from '@microcluster/nest/testing-seam';
 import type { MemberPlan } from '../cluster-member.js';
 import type { ProcessDaemonArgs } from './member-launch.js';
@@ -29,87 +30,28 @@ export type FromMember =
   | { readonly type: 'address'; readonly purpose: string }
   | { readonly type: 'leads'; readonly request: number; readonly leads: boolean };
 
-/** @throws TypeError if `value` is not a valid message to a member */
-export function parseToMember(value: unknown): ToMember {
-  const fields = fieldsOf(value);
-  switch (fields['type']) {
-    case 'start': {
-      const plan = fieldsOf(fields['plan']);
-      const application = fieldsOf(fields['application']);
-      return {
-        type: 'start',
-        plan: {
-          number: numberIn(plan, 'number'),
-          name: textIn(plan, 'name'),
-          address: textIn(plan, 'address'),
-          stateDir: textIn(plan, 'stateDir'),
-        },
-        application: {
-          url: textIn(application, 'url'),
-          module: textIn(application, 'module'),
-          ...('override' in application && { override: textIn(application, 'override') }),
-          ...('configure' in application && { configure: textIn(application, 'configure') }),
-        },
-        // The daemon validates its settings itself.
-        daemon: fieldsOf(fields['daemon']),
-        routes: textsIn(fieldsOf(fields['routes'])),
-      };
-    }
-    case 'address':
-      return {
-        type: 'address',
-        purpose: textIn(fields, 'purpose'),
-        address: textIn(fields, 'address'),
-      };
-    case 'leads':
-      return { type: 'leads', request: numberIn(fields, 'request') };
-    default:
-      return unexpected('type');
-  }
-}
+const { anyObject, boolean, number, object, optional, string, stringMap, union } = parsers;
 
-/** @throws TypeError if `value` is not a valid message from a member */
-export function parseFromMember(value: unknown): FromMember {
-  const fields = fieldsOf(value);
-  switch (fields['type']) {
-    case 'started':
-      return { type: 'started' };
-    case 'failed':
-      return { type: 'failed', reason: textIn(fields, 'reason') };
-    case 'address':
-      return { type: 'address', purpose: textIn(fields, 'purpose') };
-    case 'leads':
-      return {
-        type: 'leads',
-        request: numberIn(fields, 'request'),
-        leads: fields['leads'] === true,
-      };
-    default:
-      return unexpected('type');
-  }
-}
+export const parseToMember: parsers.Parser<ToMember> = union<ToMember>('type', {
+  start: {
+    plan: object<MemberPlan>({ number, name: string, address: string, stateDir: string }),
+    application: object<ModuleExports>({
+      url: string,
+      module: string,
+      override: optional(string),
+      configure: optional(string),
+    }),
+    // The daemon validates its settings itself.
+    daemon: anyObject,
+    routes: stringMap,
+  },
+  address: { purpose: string, address: string },
+  leads: { request: number },
+});
 
-type Fields = Readonly<Record<string, unknown>>;
-
-function unexpected(what: string): never {
-  throw new TypeError(`The field "${what}" of a message is missing or of the wrong type`);
-}
-
-function fieldsOf(value: unknown): Fields {
-  if (typeof value !== 'object' || value === null) return unexpected('type');
-  return Object.fromEntries(Object.entries(value));
-}
-
-function textIn(fields: Fields, name: string): string {
-  const value = fields[name];
-  return typeof value === 'string' ? value : unexpected(name);
-}
-
-function numberIn(fields: Fields, name: string): number {
-  const value = fields[name];
-  return typeof value === 'number' ? value : unexpected(name);
-}
-
-function textsIn(fields: Fields): Record<string, string> {
-  return Object.fromEntries(Object.keys(fields).map((name) => [name, textIn(fields, name)]));
-}
+export const parseFromMember: parsers.Parser<FromMember> = union<FromMember>('type', {
+  started: {},
+  failed: { reason: string },
+  address: { purpose: string },
+  leads: { request: number, leads: boolean },
+});
