@@ -2,7 +2,7 @@
  * A state machine around one native dqlite node. It never calls libdqlite in a state in which libdqlite would abort
  * the process.
  */
-import { DqliteError, toError } from '../errors/index.js';
+import { DqliteError } from '../errors/index.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import { damagedFiles, unusableDirectory } from './damage.js';
 import { DirectoryLock } from './directory-lock.js';
@@ -199,7 +199,7 @@ export class DqliteNode {
   async #start(): Promise<void> {
     try {
       this.#configure();
-      const code = await this.#call('start');
+      const code = await this.#library.start(this.#pointer);
       if (code !== 0) {
         const { address, directory } = this.options;
         const detail = this.#library.errorMessage(this.#pointer);
@@ -261,19 +261,10 @@ export class DqliteNode {
 
   async #stop(): Promise<void> {
     try {
-      await this.#call('stop');
+      await this.#library.stop(this.#pointer);
     } finally {
       this.#release();
     }
-  }
-
-  #call(name: 'start' | 'stop'): Promise<number> {
-    return new Promise((resolve, reject) => {
-      this.#library[name].async(this.#pointer, (error, code) => {
-        if (error === null || error === undefined) resolve(code);
-        else reject(toError(error));
-      });
-    });
   }
 
   #release(): void {

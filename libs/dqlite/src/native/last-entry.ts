@@ -16,9 +16,8 @@ export function comparePositions(a: LogPosition, b: LogPosition): number {
 }
 
 /**
- * The last entry in `directory`, or `undefined` if the node never had one. libdqlite provides this itself only since
- * 1.17. To choose a node for a recovery, use `readLogHistory` instead, because the entry that an earlier recovery
- * appended has term 1.
+ * The last entry in `directory`, or `undefined` if the node never had one. To choose a node for a recovery, use
+ * `readLogHistory` instead, because the entry that an earlier recovery appended has term 1.
  *
  * @param read pass `skimSegment` if the node is running
  */

@@ -1,4 +1,5 @@
 /** Loads the pinned engine, and binds the functions that a node needs (dqlite-protocol.md, rule 2). */
+import { promisify } from 'node:util';
 import type { LibraryHandle, TypeObject } from 'koffi';
 import { DqliteError } from '../errors/index.js';
 import { koffi, loadFirst } from './koffi.js';
@@ -8,9 +9,7 @@ import { PINNED_ENGINE, pinnedEngineFiles } from './pinned-engine.js';
 export type NodePointer = bigint;
 
 /** A native function that may block, and therefore runs on a koffi worker thread. */
-interface BlockingFunction {
-  async(node: NodePointer, callback: (error: unknown, result: number) => void): void;
-}
+type BlockingFunction = (node: NodePointer) => Promise<number>;
 
 /** The functions of the pinned engine's C API. */
 export interface LoadedLibrary {
@@ -116,8 +115,8 @@ function bind(handle: LibraryHandle, file: string): LoadedLibrary {
     setNetworkLatencyMs: handle.func('int dqlite_node_set_network_latency_ms(void *, uint32_t)'),
     setFailureDomain: handle.func('int dqlite_node_set_failure_domain(void *, uint64_t)'),
     setSnapshotParameters: handle.func('int dqlite_node_set_snapshot_params(void *, uint, uint)'),
-    start: handle.func('int dqlite_node_start(void *)'),
-    stop: handle.func('int dqlite_node_stop(void *)'),
+    start: promisify<NodePointer, number>(handle.func('int dqlite_node_start(void *)').async),
+    stop: promisify<NodePointer, number>(handle.func('int dqlite_node_stop(void *)').async),
     recover: handle.func('int dqlite_node_recover_ext(void *, void *, int)'),
     errorMessage: handle.func('str dqlite_node_errmsg(void *)'),
     waitingIndex: handle.func('uint64_t microcluster_waiting_index(void *)'),

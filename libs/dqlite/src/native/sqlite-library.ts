@@ -1,5 +1,6 @@
 /** Binds the libsqlite3 functions that we use, and converts parameter and column values. */
-import { DqliteError, toError } from '../errors/index.js';
+import { promisify } from 'node:util';
+import { DqliteError } from '../errors/index.js';
 import { StoredReal, StoredText, type SqlParameter } from '../values.js';
 import { koffi, loadFirst } from './koffi.js';
 import { pinnedEngineFiles } from './pinned-engine.js';
@@ -149,15 +150,6 @@ function load(): Sqlite {
   );
   const bind = (name: string, result: string, parameters: string[]) =>
     handle.func(`sqlite3_${name}`, result, parameters);
-  const toAsync =
-    <Arguments extends unknown[]>(bound: ReturnType<typeof bind>): Blocking<Arguments> =>
-    (...given) =>
-      new Promise((resolve, reject) => {
-        bound.async(...given, (error: unknown, code: number) => {
-          if (error === null || error === undefined) resolve(code);
-          else reject(toError(error));
-        });
-      });
   const step = bind('step', 'int', ['void *']);
   const column = (name: string, result: string) =>
     bind(`column_${name}`, result, ['void *', 'int']);
@@ -168,9 +160,11 @@ function load(): Sqlite {
     errorMessage: bind('errmsg', 'str', ['void *']),
     interrupt: bind('interrupt', 'void', ['void *']),
     changes: bind('changes', 'int', ['void *']),
-    prepare: toAsync(bind('prepare_v2', 'int', ['void *', 'void *', 'int', 'void *', 'void *'])),
+    prepare: promisify<Pointer, Buffer, number, BigUint64Array, null, number>(
+      bind('prepare_v2', 'int', ['void *', 'void *', 'int', 'void *', 'void *']).async,
+    ),
     step,
-    stepAsync: toAsync(step),
+    stepAsync: promisify<Pointer, number>(step.async),
     reset: bind('reset', 'int', ['void *']),
     clearBindings: bind('clear_bindings', 'int', ['void *']),
     finalize: bind('finalize', 'int', ['void *']),

@@ -2,12 +2,17 @@
 import type { FileFault } from '../damage.js';
 import { raftCrc } from '../raft-crc.js';
 import { METADATA_FILES } from '../raft-files.js';
-import type { Vote } from '../raft-vote.js';
 
 const WORD = 8;
 /** Format, version, term and vote. */
 export const METADATA_BYTES = 4 * WORD;
 const METADATA_FORMAT = 1n;
+
+/** A node's current term, and the candidate that it voted for in that term, or 0 if it has not voted. */
+export interface Vote {
+  readonly term: bigint;
+  readonly candidate: bigint;
+}
 
 interface Metadata extends Vote {
   readonly version: bigint;
@@ -50,7 +55,7 @@ export function checkVote(
     const content = read(file);
     // A crash can interrupt the creation of a file.
     if (content === undefined || content.length < METADATA_BYTES) continue;
-    const metadata = metadataAt(content, WORD);
+    const metadata = metadataAt(content);
     const isValid =
       content.length === METADATA_BYTES &&
       content.readBigUInt64LE(0) === METADATA_FORMAT &&
@@ -78,7 +83,8 @@ function canFollow(current: Metadata, earlier: Metadata): boolean {
   return current.term === earlier.term ? earlier.candidate === 0n : current.term > earlier.term;
 }
 
-function metadataAt(file: Buffer, offset: number): Metadata {
+/** @param offset by default, that of a metadata file's fields */
+export function metadataAt(file: Buffer, offset = WORD): Metadata {
   return {
     version: file.readBigUInt64LE(offset),
     term: file.readBigUInt64LE(offset + WORD),
