@@ -31,6 +31,7 @@ export { markDamaged, setDamagedFilesAside } from './app/files/damaged-files.js'
 export type { Leadership } from './app/leadership/leadership.js';
 export type { LeaderPreference } from './app/leadership/policy.js';
 export type { NodeStorage } from './process/node-storage.js';
+export * as parsers from './process/parse.js';
 export { deletePartialSnapshot, listRaftFiles, snapshotsOf } from './native/raft-files.js';
 export { fallbackBytes } from './native/fallback-files.js';
 export { damageOf } from './native/damage.js';
@@ -45,7 +46,7 @@ export {
   decideAdjust,
   decideAssume,
   decideRemoval,
-  decideTransfer,
+  rankSuccessors,
   type MemberState,
   SMALLEST_REPLICATED_CLUSTER,
   voterCountFor,

@@ -1,4 +1,5 @@
 /** Caches the member list that a leader last reported, in memory and in `cluster.yaml`. */
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeInfo } from '../values.js';
 import type { NodeDirectory } from './files/index.js';
 
@@ -18,18 +19,8 @@ export class MemberStore {
 
   /** Stores a newer list. The file is written only if the list has changed. */
   async update(members: readonly NodeInfo[]): Promise<void> {
-    if (isSame(members, this.#members)) return;
+    if (isDeepStrictEqual(members, this.#members)) return;
     await this.#directory.writeServers(members);
     this.#members = members;
   }
-}
-
-function isSame(a: readonly NodeInfo[], b: readonly NodeInfo[]): boolean {
-  return (
-    a.length === b.length &&
-    a.every((node, at) => {
-      const other = b[at];
-      return node.id === other?.id && node.address === other.address && node.role === other.role;
-    })
-  );
 }

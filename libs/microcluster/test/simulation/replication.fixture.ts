@@ -5,7 +5,7 @@ import {
   decideAdjust,
   decideAssume,
   decideRemoval,
-  decideTransfer,
+  rankSuccessors,
   type MemberState,
 } from '@microcluster/dqlite/internal';
 
@@ -53,7 +53,7 @@ export class SimulatedReplication {
     const [first] = others;
     if (!others.some(({ role }) => role === 'voter') && first?.online === true)
       this.assign(first.id, 'voter');
-    const [successor] = decideTransfer(this.states(), self?.id ?? 0n);
+    const [successor] = rankSuccessors(this.states(), self?.id ?? 0n);
     if (successor === undefined) throw new Error('Found no voters to transfer leadership to');
     this.leading = successor.id;
   }

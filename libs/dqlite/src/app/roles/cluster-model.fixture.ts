@@ -5,7 +5,7 @@ import {
   decideAssume,
   decideRemoval,
   decideSuccession,
-  decideTransfer,
+  rankSuccessors,
   isLeaving,
   LEAVING_WEIGHT,
   mayRetire,
@@ -123,7 +123,7 @@ export class ClusterModel {
     if (self?.online !== true || this.elect() === undefined) return;
     const succession = this.succeed(self.id);
     if (this.leader === self.id)
-      this.leader = decideTransfer(this.members, self.id)[0]?.id ?? self.id;
+      this.leader = rankSuccessors(this.members, self.id)[0]?.id ?? self.id;
     if (succession !== undefined && mayRetire(this.members, self.id, this.leader ?? self.id)) {
       this.take({ role: 'spare', candidates: [self], reason: 'retires' });
     }

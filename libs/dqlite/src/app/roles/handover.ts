@@ -2,7 +2,6 @@
 import { orderForPromotion, stepOf, voterCandidates } from './candidates.js';
 import { promotable, type MemberState, type RoleStep } from './cluster-state.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
-import { rankSuccessors } from './leader-rank.js';
 import { demoteOfflineVoter } from './offline-voters.js';
 
 /**
@@ -27,17 +26,6 @@ export function decideSuccession(
     return demoteOfflineVoter(members, leaderId);
   }
   return stepOf(self.role, candidates, `takes over from a ${self.role} that stops`);
-}
-
-/**
- * The candidates for a leadership transfer, lowest weight first: the online voters other than `selfId` that are not
- * about to stop.
- */
-export function decideTransfer(
-  members: readonly MemberState[],
-  selfId: bigint,
-): readonly MemberState[] {
-  return rankSuccessors(members, selfId);
 }
 
 /**

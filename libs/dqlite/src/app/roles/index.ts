@@ -15,6 +15,7 @@ export {
   type RoleStep,
   type RoleTargets,
 } from './cluster-state.js';
-export { decideSuccession, decideTransfer, mayRetire } from './handover.js';
+export { decideSuccession, mayRetire } from './handover.js';
+export { rankSuccessors } from './leader-rank.js';
 export { isVoteRedundant, mayStopVoting } from './guards.js';
 export { decideRemoval, type Departure } from './removal.js';

@@ -6,7 +6,7 @@ import {
   SMALLEST_REPLICATED_CLUSTER,
   type MemberState,
 } from './cluster-state.js';
-import { decideTransfer } from './handover.js';
+import { rankSuccessors } from './leader-rank.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
 import { demoteOfflineVoter } from './offline-voters.js';
 
@@ -53,7 +53,7 @@ export function decideRemoval(
   if (members.length < 2) return { kind: 'refuse', reason: 'it is the only member' };
   const others = members.filter(({ id }) => id !== targetId);
   if (targetId === leaderId) {
-    const successors = decideTransfer(members, targetId);
+    const successors = rankSuccessors(members, targetId);
     if (successors.length > 0) return { kind: 'transfer', candidates: successors };
     return promoteSuccessor(members, others, leaderId);
   }

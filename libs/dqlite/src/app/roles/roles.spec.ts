@@ -6,7 +6,7 @@ import {
   decideAssume,
   decideRemoval,
   decideSuccession,
-  decideTransfer,
+  rankSuccessors,
   mayRetire,
   mayStopVoting,
 } from './index.js';
@@ -186,13 +186,13 @@ describe('handover, by node 1', () => {
   });
 
   it('offers leadership to online voters, lowest weight first', () => {
-    const successors = decideTransfer(members('v1 v2*4 v3- v4*1 s5 p6'), 1n);
+    const successors = rankSuccessors(members('v1 v2*4 v3- v4*1 s5 p6'), 1n);
     expect(successors.map(({ id }) => id)).toEqual([4n, 2n]);
   });
 
   it('does not offer leadership to members that are also about to stop', () => {
-    expect(decideTransfer(members('v1 v2*! v3*9'), 1n).map(({ id }) => id)).toEqual([3n]);
-    expect(decideTransfer(members('v1 v2*! v3*!'), 1n)).toEqual([]);
+    expect(rankSuccessors(members('v1 v2*! v3*9'), 1n).map(({ id }) => id)).toEqual([3n]);
+    expect(rankSuccessors(members('v1 v2*! v3*!'), 1n)).toEqual([]);
   });
 
   it.each([
