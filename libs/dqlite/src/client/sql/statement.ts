@@ -1,6 +1,7 @@
 /** Classifies a statement: everything that the client must know about it before sending it. */
+import { LRUCache } from 'lru-cache';
 import { DqliteError } from '../../errors/index.js';
-import { parameterNumber, withSqliteNumbering } from './numbered-parameters.js';
+import { findPlaceholders, withSqliteNumbering } from './numbered-parameters.js';
 import { pragmaOf } from './pragma.js';
 import { splitStatements, type StatementText } from './split-statements.js';
 import { outsideParentheses } from './sql-lists.js';
@@ -89,8 +90,10 @@ const PERSISTENT_SETTERS = new Set(['USER_VERSION', 'APPLICATION_ID', 'SCHEMA_VE
 /** Limits of the classification cache: the number of entries, and the total length of their SQL. */
 const CACHE_ENTRIES = 1000;
 const CACHE_CHARACTERS = 8_000_000;
-const cache = new Map<string, readonly Statement[]>();
-let cachedCharacters = 0;
+const cache = new LRUCache<string, readonly Statement[]>({
+  max: CACHE_ENTRIES,
+  maxSize: CACHE_CHARACTERS,
+});
 
 /**
  * Classifies the only statement in `sql`.
@@ -126,20 +129,9 @@ export function classifyAll(sql: string): readonly Statement[] {
     });
   }
   const statements = splitStatements(sql).map(describe);
-  addToCache(sql, statements);
-  return statements;
-}
-
-function addToCache(sql: string, statements: readonly Statement[]): void {
   // Do not cache a script. It is classified only once, and may have as many statements as a dump has rows.
-  if (statements.length > 1 || sql.length > CACHE_CHARACTERS) return;
-  cache.set(sql, statements);
-  cachedCharacters += sql.length;
-  for (const oldest of cache.keys()) {
-    if (cache.size <= CACHE_ENTRIES && cachedCharacters <= CACHE_CHARACTERS) return;
-    cache.delete(oldest);
-    cachedCharacters -= oldest.length;
-  }
+  if (statements.length === 1) cache.set(sql, statements, { size: sql.length });
+  return statements;
 }
 
 function describe({ sql, tokens }: StatementText): Statement {
@@ -160,7 +152,10 @@ function describe({ sql, tokens }: StatementText): Statement {
     followsSchema,
     needsCurrentSchema: followsSchema && !compilesWithAnyColumns(verb, tokens),
     preparable: false,
-    parameterCount: countParameters(tokens),
+    parameterCount: findPlaceholders(tokens).reduce(
+      (most, { index }) => Math.max(most, index + 1),
+      0,
+    ),
   };
   if (verb === 'SELECT' || verb === 'VALUES' || verb === 'EXPLAIN') {
     const preparable = verb !== 'EXPLAIN' && !followsSchema;
@@ -259,23 +254,6 @@ function compilesWithAnyColumns(verb: string, tokens: readonly Token[]): boolean
 function precedesColumn(token: Token | undefined): boolean {
   if (token?.kind === 'word') return COLUMN_LIST_KEYWORDS.has(token.text);
   return isPunctuation(token, ',') || isPunctuation(token, '.');
-}
-
-/** Follows SQLite's numbering: `?` is one more than the largest number so far, `?N` is N, and each name counts once. */
-function countParameters(tokens: readonly Token[]): number {
-  let largest = 0;
-  const names = new Set<string>();
-  for (const { kind, text } of tokens) {
-    if (kind !== 'parameter') continue;
-    const number = parameterNumber(text);
-    if (text === '?') largest++;
-    else if (number !== undefined) largest = Math.max(largest, number);
-    else if (!names.has(text)) {
-      names.add(text);
-      largest++;
-    }
-  }
-  return largest;
 }
 
 function savepointName(tokens: readonly Token[]): string {

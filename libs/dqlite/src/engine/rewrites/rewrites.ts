@@ -39,55 +39,37 @@ export interface RewriteContext {
   readonly storedColumns?: StoredColumns | undefined;
 }
 
-interface Rewrite {
-  readonly stages: readonly Stage[];
-  readonly apply: (statement: BoundStatement, context: RewriteContext) => BoundStatement;
-}
+type Rewrite = (statement: BoundStatement, context: RewriteContext) => BoundStatement;
 
-const REWRITES: readonly Rewrite[] = [
-  // 1. Parenthesizes long AND and OR chains. This comes first because both engines need it, and because the lookup for
-  // step 3 runs the statement as a subquery, which SQLite must be able to compile.
-  {
-    stages: ['typeorm'],
-    apply: (statement) => statement.with(limitExpressionDepth(statement.sql)),
-  },
+const REWRITES: Readonly<Record<Stage, readonly Rewrite[]>> = {
+  typeorm: [
+    // 1. Parenthesizes long AND and OR chains. This comes first because both engines need it, and because the lookup for
+    // step 3 runs the statement as a subquery, which SQLite must be able to compile.
+    (statement) => statement.with(limitExpressionDepth(statement.sql)),
+    // 2. Removes a redundant pair of parentheses, which changes the result in some versions of SQLite.
+    unwrapSubqueryLists,
+  ],
+  dqlite: [
+    // 3. Selects each column as an expression, so that the protocol does not convert its values.
+    (statement, { storedColumns }) => preserveStoredValues(statement, storedColumns),
+    // 4. Replaces column names that are too long for the protocol. This follows step 3, because the server sends the
+    // names of the outermost SELECT, and step 3 adds one with the long names.
+    shortenColumnNames,
 
-  // 2. Removes a redundant pair of parentheses, which changes the result in some versions of SQLite.
-  { stages: ['typeorm'], apply: unwrapSubqueryLists },
+    // Steps 5 to 7 write parameter values into the SQL, which then differs from call to call. They come late
+    // because step 3 caches its result by SQL.
 
-  // 3. Selects each column as an expression, so that the protocol does not convert its values.
-  {
-    stages: ['dqlite'],
-    apply: (statement, { storedColumns }) => preserveStoredValues(statement, storedColumns),
-  },
-
-  // 4. Replaces column names that are too long for the protocol. This follows step 3, because the server sends the
-  // names of the outermost SELECT, and step 3 adds one with the long names.
-  { stages: ['dqlite'], apply: shortenColumnNames },
-
-  // Steps 5 to 7 write parameter values into the SQL, which then differs from call to call. They come late
-  // because step 3 caches its result by SQL.
-
-  // 5. Inlines strings that contain NUL, which the protocol would truncate.
-  { stages: ['dqlite'], apply: inlineNulStrings },
-
-  // 6. Inlines parameters beyond 255. This follows step 5, so that it counts only the parameters that are still bound.
-  { stages: ['dqlite'], apply: limitParameterCount },
-
-  // 7. Inlines the values that the sqlite3 package binds incorrectly.
-  { stages: ['sqlite'], apply: adaptToSqlite3 },
-
-  // 8. Replaces `$n` with `?n`, as the client does for dqlite.
-  { stages: ['sqlite'], apply: (statement) => statement.with(withSqliteNumbering(statement.sql)) },
-];
-
-const ofStage = (stage: Stage): readonly Rewrite[] =>
-  REWRITES.filter(({ stages }) => stages.includes(stage));
-
-const BY_STAGE: Readonly<Record<Stage, readonly Rewrite[]>> = {
-  typeorm: ofStage('typeorm'),
-  dqlite: ofStage('dqlite'),
-  sqlite: ofStage('sqlite'),
+    // 5. Inlines strings that contain NUL, which the protocol would truncate.
+    inlineNulStrings,
+    // 6. Inlines parameters beyond 255. This follows step 5, so that it counts only the parameters that are still bound.
+    limitParameterCount,
+  ],
+  sqlite: [
+    // 7. Inlines the values that the sqlite3 package binds incorrectly.
+    adaptToSqlite3,
+    // 8. Replaces `$n` with `?n`, as the client does for dqlite.
+    (statement) => statement.with(withSqliteNumbering(statement.sql)),
+  ],
 };
 
 /** Applies the rewrites of `stage`, in order. */
@@ -97,6 +79,6 @@ export function rewrite(
   context: RewriteContext = {},
 ): BoundStatement {
   let current = statement;
-  for (const { apply } of BY_STAGE[stage]) current = apply(current, context);
+  for (const apply of REWRITES[stage]) current = apply(current, context);
   return current;
 }

@@ -3,9 +3,9 @@
  * their arguments. That needs no entities, so it also applies to plain SQL.
  */
 import type { EntityMetadata } from 'typeorm';
+import { findPlaceholders } from '../../client/sql/numbered-parameters.js';
 import { quoteAlways } from '../../client/sql/sql-names.js';
 import { flatten, is, itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
-import { findPlaceholders } from '../../engine/rewrites/placeholders.js';
 import type { PortedFrom } from './ported-from.js';
 import { selectedItems } from './select-list.js';
 import { sqlCache } from './sql-cache.js';

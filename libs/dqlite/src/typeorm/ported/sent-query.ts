@@ -1,6 +1,6 @@
 /** Gives a query the SQL that the engine receives with `portedFrom`. */
 import type { DataSource } from 'typeorm';
-import { findPlaceholders } from '../../engine/rewrites/placeholders.js';
+import { findPlaceholders } from '../../client/sql/numbered-parameters.js';
 import { parameterizedSql, withPlaceholders } from '../compat/display-sql.js';
 import { correctFunctions } from './functions.js';
 import type { PortedFrom } from './ported-from.js';

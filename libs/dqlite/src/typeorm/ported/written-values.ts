@@ -1,4 +1,5 @@
 /** Reads the table and the values of a failed write from its SQL, because SQLite's errors omit them. */
+import { findPlaceholders } from '../../client/sql/numbered-parameters.js';
 import {
   following,
   is,
@@ -12,7 +13,6 @@ import {
 } from '../../client/sql/sql-tree.js';
 import { splitStatements } from '../../client/sql/split-statements.js';
 import { statementHead } from '../../client/sql/statement-head.js';
-import { findPlaceholders } from '../../engine/rewrites/placeholders.js';
 
 /** A value as text, `null` for the keyword NULL, or undefined for anything else, such as an expression. */
 export type WrittenValue = string | null | undefined;
