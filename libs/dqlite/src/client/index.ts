@@ -8,11 +8,15 @@ export type {
 } from './client-options.js';
 export { ClientLease } from './client-lease.js';
 export type { StatementOptions } from './leader/statement-options.js';
-export { DqliteConnection, type ConnectOptions } from './connection/connection.js';
+export {
+  DqliteConnection,
+  type ConnectOptions,
+  type LeaderAnswer,
+  type NodeMetadata,
+} from './connection/connection.js';
 export type { WaitOptions } from './deadline.js';
 export type { QueryResult } from './connection/exchanges.js';
 export { LeaderConnector } from './leader/leader-connector.js';
-export type { LeaderAnswer, NodeMetadata } from './connection/node-requests.js';
 export type { Consistency } from './leader/read-barrier.js';
 export { isRetryable } from './leader/retry.js';
 export type { StreamedRow } from './connection/row-buffer.js';

@@ -10,18 +10,15 @@ import {
   PRIORITY_BIT,
   type DumpedFile,
   type Position,
+  type ReplicationEntry,
+  type Request,
+  type Response,
 } from '../../wire/index.js';
 import { Deadline, type WaitOptions } from '../deadline.js';
 import { classify } from '../sql/statement.js';
 import { Channel } from './channel.js';
 import { checkDatabaseName } from './database-name.js';
 import { requestOne, type QueryResult } from './exchanges.js';
-import {
-  NodeRequests,
-  type FollowerProgress,
-  type LeaderAnswer,
-  type NodeMetadata,
-} from './node-requests.js';
 import { rowsOf } from './result-stream.js';
 import type { StreamedRow } from './row-buffer.js';
 import { SqlSession } from './sql-session.js';
@@ -34,6 +31,26 @@ const PREPARED_STATEMENTS = 100;
 
 /** A server keeps its write buffer at the size of the largest row for the life of a connection (dqlite-protocol.md, "Results"). */
 const RECYCLE_BODY_BYTES = 1024 * 1024;
+
+/** A promotion waits until the node has caught up. */
+const MEMBERSHIP_DEADLINE_MS = 60_000;
+
+/** A dump is one message, whatever the size of the database. */
+const MAX_DUMP_BYTES = 2 ** 32;
+
+/** The leader, as reported by a node. */
+export interface LeaderAnswer {
+  readonly id: bigint;
+  readonly address: string;
+}
+
+/** The metadata that a node reports about itself. */
+export interface NodeMetadata {
+  readonly failureDomain: bigint;
+  readonly weight: bigint;
+}
+
+export interface FollowerProgress extends NodeInfo, ReplicationEntry {}
 
 export interface ConnectOptions extends WaitOptions {
   readonly dial: Dial;
@@ -57,7 +74,6 @@ export class DqliteConnection {
   /** @internal On the `performance.now()` clock. */
   readonly openedAt = performance.now();
   readonly #channel: Channel;
-  readonly #node: NodeRequests;
   #schema: SchemaGeneration = { value: 0 };
   #preparedStatements = PREPARED_STATEMENTS;
   #session: SqlSession | undefined;
@@ -68,7 +84,6 @@ export class DqliteConnection {
 
   private constructor(channel: Channel, options: ConnectOptions) {
     this.#channel = channel;
-    this.#node = new NodeRequests(channel);
     this.configure(options);
   }
 
@@ -191,7 +206,7 @@ export class DqliteConnection {
     const deadline = new Deadline(options);
     await this.session.enableExtensions(deadline, maxRetainedPages);
     if (!this.hasPinnedEngine || clientId === undefined) return;
-    await this.#node.register(options, clientId);
+    await this.#request('welcome', { type: 'client', id: clientId }, options);
     this.#clientId = clientId;
     this.#hasPriority = false;
   }
@@ -259,60 +274,84 @@ export class DqliteConnection {
    * The leader according to this node; undefined if it knows none. The information may be stale, so confirm it with the
    * named node.
    */
-  leader(options?: WaitOptions): Promise<LeaderAnswer | undefined> {
-    return this.#node.leader(options);
+  async leader(options?: WaitOptions): Promise<LeaderAnswer | undefined> {
+    const { id, address } = await this.#request('server', { type: 'leader' }, options);
+    return address === '' ? undefined : { id, address };
   }
 
   /** Registers this connection as a client with the id 0, which has no effect. */
-  register(options?: WaitOptions): Promise<void> {
-    return this.#node.register(options);
+  async register(options?: WaitOptions): Promise<void> {
+    await this.#request('welcome', { type: 'client', id: 0n }, options);
   }
 
   /** The members according to this node. Empty if the node has not been added to a cluster yet. */
-  cluster(options?: WaitOptions): Promise<NodeInfo[]> {
-    return this.#node.cluster(options);
+  async cluster(options?: WaitOptions): Promise<NodeInfo[]> {
+    const response = await this.#request('servers', { type: 'cluster' }, options);
+    // Treat an unknown role, from a newer server, as one that neither votes nor replicates.
+    return response.servers.map(({ id, address, role }) => ({
+      id,
+      address,
+      role: role ?? 'spare',
+    }));
   }
 
   /** Failure domain and weight of this node. */
-  describe(options?: WaitOptions): Promise<NodeMetadata> {
-    return this.#node.describe(options);
+  async describe(options?: WaitOptions): Promise<NodeMetadata> {
+    const response = await this.#request('metadata', { type: 'describe' }, options);
+    return { failureDomain: response.failureDomain, weight: response.weight };
   }
 
   /** @internal See `readReplication`. */
-  replication(options?: WaitOptions): Promise<FollowerProgress[] | undefined> {
-    return this.#node.replication(options);
+  async replication(options?: WaitOptions): Promise<FollowerProgress[] | undefined> {
+    const request = { type: 'describe', withReplication: true } as const;
+    const { replication } = await this.#request('metadata', request, options);
+    if (replication === undefined) return undefined;
+    return (await this.cluster(options)).flatMap((node) => {
+      const entry = replication.find(({ id }) => id === node.id);
+      return entry === undefined ? [] : [{ ...node, ...entry }];
+    });
   }
 
   /** Sets the weight of this node, until it restarts. */
-  weight(weight: bigint, options?: WaitOptions): Promise<void> {
-    return this.#node.weight(weight, options);
+  async weight(weight: bigint, options?: WaitOptions): Promise<void> {
+    await this.#request('empty', { type: 'weight', weight }, options);
   }
 
   /** Adds a spare node. Leader only. A rejection has the code MEMBERSHIP, with the reason in `serverMessage`. */
   add(id: bigint, address: string, options?: WaitOptions): Promise<void> {
-    return this.#node.add(id, address, options);
+    return this.#changeMembership({ type: 'add', id, address }, options);
   }
 
   /**
    * Changes a role, and waits until a new voter has caught up (default timeout 60 s). Rejects demoting the only voter.
    */
-  assign(id: bigint, role: NodeRole, options?: WaitOptions): Promise<void> {
-    return this.#node.assign(id, role, options);
+  async assign(id: bigint, role: NodeRole, options?: WaitOptions): Promise<void> {
+    if (role !== 'voter') await this.#rejectLastVoter(id, options);
+    return this.#changeMembership({ type: 'assign', id, role }, options);
   }
 
   /** Removes a node without notifying it. Rejects removing the only voter. */
-  remove(id: bigint, options?: WaitOptions): Promise<void> {
-    return this.#node.remove(id, options);
+  async remove(id: bigint, options?: WaitOptions): Promise<void> {
+    await this.#rejectLastVoter(id, options);
+    return this.#changeMembership({ type: 'remove', id }, options);
   }
 
   /** Transfers leadership to the voter `id`, or to any other voter if `id` is 0. */
   transfer(id: bigint, options?: WaitOptions): Promise<void> {
-    return this.#node.transfer(id, options);
+    return this.#changeMembership({ type: 'transfer', id }, options);
   }
 
   /** Returns this node's copy of the database file and its write-ahead log. */
-  dump(name: string, options?: WaitOptions): Promise<readonly DumpedFile[]> {
-    return this.#node.dump(checkDatabaseName(name), options);
+  async dump(name: string, options?: WaitOptions): Promise<readonly DumpedFile[]> {
+    const { decoder } = this.#channel;
+    const limit = decoder.maxBodyBytes;
+    decoder.maxBodyBytes = MAX_DUMP_BYTES;
+    try {
+      const request = { type: 'dump', name: checkDatabaseName(name) } as const;
+      return (await this.#request('files', request, options, MEMBERSHIP_DEADLINE_MS)).files;
+    } finally {
+      decoder.maxBodyBytes = limit;
+    }
   }
 
   /** Opens a database, creating it if necessary, and warms the connection up (rule 3). Can be called only once. */
@@ -370,5 +409,35 @@ export class DqliteConnection {
       throw new DqliteError('NOT_OPEN', { what: 'A database on this connection' });
     }
     return this.#session;
+  }
+
+  #request<T extends Response['type']>(
+    expected: T,
+    request: Request,
+    options: WaitOptions | undefined,
+    defaultMs?: number,
+  ): Promise<Extract<Response, { type: T }>> {
+    const deadline = new Deadline(options, defaultMs);
+    return requestOne(this.#channel, expected, encodeRequest(request), 'none', deadline);
+  }
+
+  async #changeMembership(request: Request, options: WaitOptions | undefined): Promise<void> {
+    const deadline = new Deadline(options, MEMBERSHIP_DEADLINE_MS);
+    try {
+      await requestOne(this.#channel, 'empty', encodeRequest(request), 'durable', deadline);
+    } catch (error) {
+      if (!isDqliteError(error, 'SQL') || error.serverMessage === undefined) throw error;
+      const { address } = this.#channel;
+      const details = { cause: error, serverMessage: error.serverMessage };
+      throw new DqliteError('MEMBERSHIP', { address, reason: error.serverMessage }, details);
+    }
+  }
+
+  /**
+   * Raft would accept this change, and the cluster could never elect a leader again (dqlite-protocol.md, "Membership").
+   */
+  async #rejectLastVoter(id: bigint, options: WaitOptions | undefined): Promise<void> {
+    const voters = (await this.cluster(options)).filter(({ role }) => role === 'voter');
+    if (voters.length === 1 && voters[0]?.id === id) throw new DqliteError('LAST_VOTER', { id });
   }
 }

@@ -1,6 +1,6 @@
 /** Confirms with a quorum that a node is still the leader, so that a following read on it is not stale. */
-import { addAbortHandler } from '../../abort-handlers.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
+import { untilAbort } from '../../until-abort.js';
 import type { Dial } from '../../values.js';
 import { DqliteConnection } from '../connection/connection.js';
 import { Deadline } from '../deadline.js';
@@ -58,16 +58,8 @@ export class ReadBarrier {
       this.#barriers.set(address, barrier);
     }
     const timeout = deadline.toSignal();
-    const expired = new Promise<never>((_, reject) => {
-      const end = (): void => reject(deadline.error('Confirming the leader for a read'));
-      if (timeout.signal.aborted) end();
-      else addAbortHandler(timeout.signal, end);
-    });
-    try {
-      await Promise.race([barrier.pass(), expired]);
-    } finally {
-      timeout.dispose();
-    }
+    const hasPassed = await untilAbort(barrier.pass(), timeout.signal).finally(timeout.dispose);
+    if (!hasPassed) throw deadline.error('Confirming the leader for a read');
   }
 
   /** Fails the calls that wait for the node at `address`, which is silent and has been replaced as leader. */

@@ -1,8 +1,7 @@
 /** What a leader knows about the nodes that replicate its log (docs/internals/replication.md). */
 import type { Dial } from '../../values.js';
 import type { ReplicationEntry } from '../../wire/index.js';
-import { DqliteConnection } from '../connection/connection.js';
-import type { FollowerProgress } from '../connection/node-requests.js';
+import { DqliteConnection, type FollowerProgress } from '../connection/connection.js';
 import type { WaitOptions } from '../deadline.js';
 
 export type { FollowerProgress };
