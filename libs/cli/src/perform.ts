@@ -36,7 +36,7 @@ export type Perform = (
 
 /** Creates an action that imports a command's function, and calls it with the settings, the arguments and the flags. */
 export type Lazy = (
-  load: () => Promise<(settings: Settings, ...args: never[]) => Promise<void>>,
+  load: () => Promise<(settings: Settings, ...args: never[]) => Promise<number | void>>,
   options?: PerformOptions,
 ) => (this: Command) => Promise<void>;
 

@@ -1,6 +1,7 @@
 /** The input and output of a command: the streams of the process, or a fake in tests. */
 import { fstatSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 
 export interface AskOptions {
@@ -43,13 +44,11 @@ export const terminal: Terminal = {
   },
   err: (text) => void process.stderr.write(text),
   async readInput(signal) {
-    const chunks: Buffer[] = [];
-    for await (const chunk of addAbortSignal(signal, process.stdin))
-      chunks.push(Buffer.from(chunk));
+    const input = await buffer(addAbortSignal(signal, process.stdin));
     const { decodeWithoutLoss } = await loadOnDemand(
       () => import('@microcluster/nest/operator-input'),
     );
-    return decodeWithoutLoss(Buffer.concat(chunks), 'The standard input');
+    return decodeWithoutLoss(input, 'The standard input');
   },
   streamInput: (signal) => addAbortSignal(signal, process.stdin),
   showsProgress: process.stderr.isTTY === true,

@@ -5,6 +5,7 @@ import { rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { escapeControls, visible } from '@microcluster/nest/operator-input';
 import { confirm, requireTerminalOrYes, type YesFlag } from '../confirm.js';
 import { appOf, parseResponse, request } from '../connection.js';
+import { isoSeconds } from '../output/iso-seconds.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 import { describeBackup, selectBackup, type SourceFlags } from './stored-backups.js';
@@ -95,8 +96,5 @@ async function confirmRestore(settings: Settings): Promise<void> {
 }
 
 function defaultName(now: Date): string {
-  return `backup-${now
-    .toISOString()
-    .replace(/\.\d+Z$/, 'Z')
-    .replaceAll(':', '')}.mcb`;
+  return `backup-${isoSeconds(now).replaceAll(':', '')}.mcb`;
 }

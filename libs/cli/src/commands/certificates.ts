@@ -7,21 +7,27 @@ import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
 /** The files of a new key pair, all PEM. */
-export interface KeyPairFiles {
+interface KeyPairFiles {
   readonly certificate: string;
   readonly key: string;
-  readonly ca?: string;
+  readonly ca?: string | undefined;
+}
+
+export function setCertificate(
+  settings: Settings,
+  name: string,
+  certificate: string,
+  key: string,
+  { ca }: { readonly ca?: string },
+): Promise<void> {
+  return rotateOnAll(settings, name, { certificate, key, ca });
 }
 
 /**
  * Sends a new key pair to all members, and lists those that did not receive it. Without `files`, the daemon generates
  * the pair.
  */
-export async function setCertificate(
-  settings: Settings,
-  name: string,
-  files?: KeyPairFiles,
-): Promise<void> {
+async function rotateOnAll(settings: Settings, name: string, files?: KeyPairFiles): Promise<void> {
   const options =
     files === undefined ? { query: { generate: '1' } } : { body: await wireOf(files) };
   const response = await withProgress(settings, 'Rotating the certificate on all members', () =>
@@ -48,13 +54,25 @@ export async function resetCertificate(settings: Settings, name: string): Promis
   settings.terminal.out(`Reset the certificate of the server "${name}"${exceptOn(late)}.\n`);
 }
 
-/** Rotates the certificate that identifies this member to its peers. Without `files`, the daemon generates it. */
-export async function renewCertificate(settings: Settings, files?: KeyPairFiles): Promise<void> {
+/** Rotates the certificate that identifies this member to its peers, or the cluster's. Without files, the daemon generates it. */
+export async function renewCertificate(
+  settings: Settings,
+  certificate: string | undefined,
+  key: string | undefined,
+  { cluster }: { readonly cluster?: boolean },
+): Promise<void> {
+  const files = certificate === undefined ? undefined : withKey(certificate, key);
+  if (cluster === true) return rotateOnAll(settings, 'cluster', files);
   const body = files === undefined ? undefined : await wireOf(files);
   await withProgress(settings, 'Rotating the certificate of this member', () =>
     request(settings, 'POST', '/core/control/certificate', body === undefined ? {} : { body }),
   );
   settings.terminal.out('Replaced the certificate of this member.\n');
+}
+
+function withKey(certificate: string, key: string | undefined): KeyPairFiles {
+  if (key === undefined) throw new Error('Missing key file: pass both the certificate and its key');
+  return { certificate, key };
 }
 
 function pathOf(name: string): string {

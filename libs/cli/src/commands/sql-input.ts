@@ -1,4 +1,5 @@
 /** The standard input of `microctl sql -`, which is either sent in one request or streamed. */
+import { buffer } from 'node:stream/consumers';
 import { decodeWithoutLoss } from '@microcluster/nest/operator-input';
 import type { Settings } from '../settings.js';
 
@@ -33,11 +34,7 @@ export async function readSqlInput({ terminal, signal }: Settings): Promise<stri
   }
   return {
     [Symbol.asyncIterator]: all,
-    async text() {
-      const chunks: Uint8Array[] = [];
-      for await (const chunk of all()) chunks.push(chunk);
-      return decode(chunks);
-    },
+    text: async () => decode([await buffer(all())]),
   };
 }
 

@@ -1,5 +1,4 @@
 /** The commands that read and write the data. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { SourceFlags } from '../commands/stored-backups.js';
@@ -29,7 +28,7 @@ export function defineData(program: Command, { lazy }: Definitions): void {
     .action(lazy(async () => (await import('../commands/backup.js')).restore));
 }
 
-export function defineDatabase(program: Command, { lazy, perform }: Definitions): void {
+export function defineDatabase(program: Command, { lazy }: Definitions): void {
   const database = groupOf(program.command('database').description('Maintain the database'));
   leaf(database, 'compact', 'Release the memory and disk space of deleted data on all members', '0')
     .addHelpText('after', '\nWrites wait while the remaining data is copied. Reads continue.')
@@ -44,11 +43,7 @@ export function defineDatabase(program: Command, { lazy, perform }: Definitions)
       'after',
       '\nWrites continue. A damaged member repairs itself. Exits with 2 unless every member is ok.',
     )
-    .action((_options: unknown, command: Command) =>
-      perform(command, async (settings) =>
-        (await loadOnDemand(() => import('../commands/verify.js'))).verify(settings),
-      ),
-    );
+    .action(lazy(async () => (await import('../commands/verify.js')).verify));
 }
 
 export function defineBackups(program: Command, { lazy }: Definitions): void {
