@@ -1,7 +1,4 @@
-/**
- * Reports this member's capacity to its node, and follows the leader's limit (docs/internals/disk-space.md). If the
- * leader's engine cannot judge each transaction, this guard rejects new rows before the database outgrows the disks.
- */
+/** Reports this member's capacity to its node, and follows the leader's limit (docs/internals/disk-space.md). */
 import type { FileHandle } from 'node:fs/promises';
 import type { SqlExecutor } from '@microcluster/dqlite';
 import type { NodeStorage } from '@microcluster/dqlite/internal';
@@ -10,8 +7,8 @@ import { performance } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CapacityMeter } from './capacity-meter.js';
-import { readDiskUsage, readMemoryUsage } from './database-size.js';
-import { isRejected, newCopyFits, type DiskUsage, type RowChange } from './decide-capacity.js';
+import { readDiskUsage } from './database-size.js';
+import { isRejected, newCopyFits, type DiskUsage } from './decide-capacity.js';
 import type { SpaceGuard } from './space-guard.js';
 
 const MIB = 2 ** 20;
@@ -40,8 +37,6 @@ export interface CapacityGuardDeps {
 
 /** Polls from its construction until {@link close}. */
 export class CapacityGuard {
-  /** Whether the leader rejects the transactions that do not fit. It is current only while {@link isFull}. */
-  leaderJudges = false;
   private usage: DiskUsage | undefined;
   private newCopyFitsSince: number | undefined;
   private readonly meter: CapacityMeter;
@@ -59,19 +54,14 @@ export class CapacityGuard {
     return this.meter.bytes;
   }
 
-  /** Whether new rows are currently rejected. */
-  get isFull(): boolean {
-    return this.usage !== undefined && isRejected('insert', this.usage);
-  }
-
-  /** @throws MicroclusterError `DISK_FULL` while the voters have no room for such a change */
-  requireRoom(change: RowChange): void {
-    if (this.usage === undefined || !isRejected(change, this.usage)) return;
+  /** @throws MicroclusterError `DISK_FULL` while the voters have no room even for updates */
+  requireRoomForUpdates(): void {
+    if (this.usage === undefined || !isRejected('update', this.usage)) return;
     const free = Math.floor(this.usage.available / MIB);
     const minimum = Math.ceil(this.usage.needed / MIB);
     const message =
       `The database needs ${minimum} MiB of disk space on each voter for its snapshots and its log, and they have ` +
-      `${free} MiB, so ${change}s are rejected; delete rows, or give the voters more disk space`;
+      `${free} MiB, so updates are rejected; delete rows, or give the voters more disk space`;
     const { directory } = this.deps;
     throw new MicroclusterError('DISK_FULL', { directory, free, minimum }, { message });
   }
@@ -89,12 +79,7 @@ export class CapacityGuard {
   private async poll(signal: AbortSignal): Promise<number> {
     const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS, internal: true };
     try {
-      const { sql } = this.deps;
-      const usage = await readDiskUsage(sql, options);
-      if (usage !== undefined && isRejected('insert', usage)) {
-        this.leaderJudges = (await readMemoryUsage(sql, options)) !== undefined;
-      }
-      this.update(usage);
+      this.update(await readDiskUsage(this.deps.sql, options));
     } catch {
       // There is no leader. Keep the limit until the next poll.
       this.newCopyFitsSince = undefined;
@@ -108,10 +93,10 @@ export class CapacityGuard {
 
   private update(usage: DiskUsage | undefined): void {
     const { space, isNodeStopped, onNewCopyFits, logger } = this.deps;
-    const wasFull = this.isFull;
+    const [wasFull, isFull] = [this.usage, usage].map((it) => it && isRejected('insert', it));
     this.usage = usage;
-    if (this.isFull && !wasFull) logger.error({ event: 'disk-limit-reached', ...usage });
-    if (wasFull && !this.isFull) logger.log({ event: 'disk-limit-cleared', ...usage });
+    if (isFull && !wasFull) logger.error({ event: 'disk-limit-reached', ...usage });
+    if (wasFull && !isFull) logger.log({ event: 'disk-limit-cleared', ...usage });
 
     const fits =
       usage !== undefined &&

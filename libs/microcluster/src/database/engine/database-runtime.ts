@@ -104,7 +104,9 @@ export interface DatabaseRuntime {
   /** Whether this member's disk has room for writes. */
   readonly space: WriteGuard;
   /** Whether the voters' disks have room for more data. Absent if this member does not limit it. */
-  readonly capacity?: Pick<CapacityGuard, 'bytes' | 'requireRoom' | 'countAsReusable'> | undefined;
+  readonly capacity?:
+    | Pick<CapacityGuard, 'bytes' | 'requireRoomForUpdates' | 'countAsReusable'>
+    | undefined;
   /**
    * Rebuilds the database without its free pages, even if `space` rejects writes. Absent for the embedded engine.
    *

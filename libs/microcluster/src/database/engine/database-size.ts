@@ -47,7 +47,7 @@ export async function readRejectedBytes(
   return Number(rows[0]?.[0] ?? 0);
 }
 
-/** `undefined` unless the leader runs the pinned engine of version 0.4 or later. */
+/** `undefined` unless the leader runs the pinned engine. */
 export async function readDiskUsage(
   sql: Pick<SqlExecutor, 'run'>,
   options?: SqlCallOptions,
@@ -58,7 +58,7 @@ export async function readDiskUsage(
   return { needed, available: available || Infinity };
 }
 
-/** `undefined` unless the leader judges each transaction by its pages, as the pinned engine does after version 0.5. */
+/** `undefined` unless the leader runs the pinned engine, which judges each transaction by its pages. */
 export async function readMemoryUsage(
   sql: Pick<SqlExecutor, 'run'>,
   options?: SqlCallOptions,

@@ -1,7 +1,7 @@
 /** Decides from the disk space that the database needs whether it may grow (docs/internals/disk-space.md). Pure. */
 
 const MIB = 2 ** 20;
-/** Inserts stop before the leader of version 0.5 would reject them, because that fails its whole shared commit. */
+/** The database counts as full this far before the limit, because the leader then rejects larger transactions. */
 const INSERT_MARGIN_BYTES = 4 * MIB;
 /** Updates rarely add data, and a job that deletes rows needs them, so they continue up to this multiple of the limit. */
 const UPDATE_TOLERANCE = 1.1;
@@ -18,10 +18,7 @@ export interface DiskUsage {
   readonly available: number;
 }
 
-/** The statements that add data to a table. */
-export type RowChange = 'insert' | 'update';
-
-export function isRejected(change: RowChange, { needed, available }: DiskUsage): boolean {
+export function isRejected(change: 'insert' | 'update', { needed, available }: DiskUsage): boolean {
   return change === 'insert'
     ? needed + INSERT_MARGIN_BYTES > available
     : needed > available * UPDATE_TOLERANCE;

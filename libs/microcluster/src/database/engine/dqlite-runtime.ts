@@ -125,7 +125,7 @@ export async function openDqlite(
   spare = new SpareRefresh({ app, host, sql, directory: options.directory, logger });
   layout = new SharedLayout({ args, app, sql });
   const { directory } = options;
-  guard.onLow(() => app.leadership.loop.wake());
+  guard.on('low', () => app.leadership.loop.wake());
   const fullDisk = handleFullDisk({
     directory,
     app,
@@ -180,7 +180,7 @@ export async function openDqlite(
     get stalls() {
       return host.stalls;
     },
-    sql: guardedEngine(sql, { space: guard, growth: memory, capacity }),
+    sql: guardedEngine(sql, { space: guard, growth: memory }),
     writeLoad: client.writeLoad,
     space: guard,
     capacity,

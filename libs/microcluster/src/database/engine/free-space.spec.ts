@@ -51,7 +51,7 @@ describe('an engine on a disk that fills up', () => {
       intervalMs: 10,
       read: () => Promise.resolve({ free, size: 10_000 * MIB }),
     });
-    guard.onLow(() => {
+    guard.on('low', () => {
       timesLow += 1;
     });
     engine = guardedEngine(new SqliteEngine({ file: path.join(directory, 'db') }), {

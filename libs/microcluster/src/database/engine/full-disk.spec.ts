@@ -43,10 +43,7 @@ beforeEach(() => {
       },
     },
     host: { suspend: note('suspend'), resume: note('resume') },
-    guard: {
-      onExhausted: (listener) => void (emit.exhausted = listener),
-      onRegained: (listener) => void (emit.regained = listener),
-    },
+    guard: { on: (event, listener) => void (emit[event] = listener) },
     logger: silentLogger,
     handoverMs: 10_000,
   });

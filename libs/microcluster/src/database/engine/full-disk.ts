@@ -16,7 +16,7 @@ export interface FullDiskDeps {
   readonly directory: string;
   readonly app: Pick<DqliteApp, 'id' | 'leader' | 'members' | 'transfer'>;
   readonly host: Pick<DqliteProcess, 'suspend' | 'resume'>;
-  readonly guard: Pick<SpaceGuard, 'onExhausted' | 'onRegained'>;
+  readonly guard: Pick<SpaceGuard, 'on'>;
   readonly logger: Pick<EventLogger, 'log' | 'warn' | 'error'>;
   /** Timeout of a leadership transfer. */
   readonly handoverMs: number;
@@ -41,14 +41,14 @@ export function handleFullDisk(deps: FullDiskDeps): { isSuspended(): boolean } {
     // If that fails, the node's next start deletes the file.
     deletePartialSnapshot(deps.directory).catch(() => undefined);
   };
-  guard.onExhausted(() => {
+  guard.on('exhausted', () => {
     isExhausted = true;
     if (isSuspended) return;
     running ??= stopFollowing().finally(() => {
       running = undefined;
     });
   });
-  guard.onRegained(() => {
+  guard.on('regained', () => {
     isExhausted = false;
     if (!isSuspended) return;
     isSuspended = false;

@@ -2,8 +2,8 @@
  * An SQL engine that rejects new writes while the disk is nearly full. A transaction that began before that may finish.
  *
  * The leader limits the size of the database. If its engine cannot, or if this member is much smaller than the majority,
- * this wrapper rejects statements by their verb while the database is at the limit of the memory or of the disks. Deletes
- * pass, because they end all of these conditions.
+ * this wrapper rejects statements by their verb while the database is at the limit of the memory. Deletes pass, because
+ * they end both conditions.
  */
 import { isDqliteError } from '@microcluster/dqlite';
 import type {
@@ -28,8 +28,6 @@ import {
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import { foldName } from '../sql/sql-literals.js';
-import type { CapacityGuard } from './capacity-guard.js';
-import type { RowChange } from './decide-capacity.js';
 
 /** Checked before each write. */
 export interface WriteGuard {
@@ -51,8 +49,6 @@ export interface Guards {
   readonly space: WriteGuard;
   /** Default: no limit. */
   readonly growth?: GrowthGuard;
-  /** Default: no limit. The tables that `growth` exempts are exempt here too. */
-  readonly capacity?: Pick<CapacityGuard, 'isFull' | 'leaderJudges' | 'requireRoom'> | undefined;
 }
 
 const reserveScope = new OnDemandAsyncStorage<true>();
@@ -176,19 +172,17 @@ export function explainShortage(cause: unknown): never {
 function requireRoomFor(
   statements: readonly { readonly sql: string }[],
   transaction: Transaction,
-  { space, growth, capacity }: Guards,
+  { space, growth }: Guards,
 ): void {
   const lacksSpace = !transaction.hasBegunWithSpace && !space.hasSpace && !reserveScope.get();
-  if (!lacksSpace && growth?.isMemoryLow !== true && capacity?.isFull !== true) return;
+  if (!lacksSpace && growth?.isMemoryLow !== true) return;
   // A delete may free space, and the engine rejects it if it does not fit.
   const needsSpace = (next: string): boolean => isWrite(next) && !isDelete(next);
   if (lacksSpace && statements.some((next) => needsSpace(next.sql))) space.requireSpace();
   for (const next of statements) {
     transaction.changesSchema ||= classify(next.sql).kind === 'ddl';
-    const change = rowChangeOf(next.sql, growth?.exemptTables);
-    if (change === undefined || transaction.changesSchema) continue;
-    if (change === 'insert') growth?.requireMemory();
-    if (capacity?.leaderJudges === false) capacity.requireRoom(change);
+    if (!transaction.changesSchema && insertsRows(next.sql, growth?.exemptTables))
+      growth?.requireMemory();
   }
 }
 
@@ -204,13 +198,12 @@ function isDelete(sql: string): boolean {
 }
 
 /**
- * How the statement can add data to an application table. The cluster's tables are exempt: they are small, and a member
- * with more memory or disk space must be able to join.
+ * Whether the statement adds rows to an application table. The cluster's tables are exempt: they are small, and a member
+ * with more memory must be able to join.
  */
-function rowChangeOf(sql: string, exemptTables: readonly string[] = []): RowChange | undefined {
+function insertsRows(sql: string, exemptTables: readonly string[] = []): boolean {
   const { verb, target } = classify(sql);
-  if (target === undefined || TABLE_REGISTRY.isFrameworkTable(target.name)) return undefined;
-  if (exemptTables.some((exempt) => foldName(exempt) === foldName(target.name))) return undefined;
-  if (verb === 'INSERT' || verb === 'REPLACE') return 'insert';
-  return verb === 'UPDATE' ? 'update' : undefined;
+  if (target === undefined || TABLE_REGISTRY.isFrameworkTable(target.name)) return false;
+  if (exemptTables.some((exempt) => foldName(exempt) === foldName(target.name))) return false;
+  return verb === 'INSERT' || verb === 'REPLACE';
 }

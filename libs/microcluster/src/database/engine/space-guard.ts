@@ -1,4 +1,5 @@
 /** Watches the free space of the database's file system, and rejects writes before it runs out. */
+import { EventEmitter } from 'node:events';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { readSpace } from '@microcluster/dqlite/internal/file-system';
 import { alignedMs } from '@microcluster/dqlite/internal/timers';
@@ -32,17 +33,18 @@ export interface SpaceGuardDeps {
   readonly read?: (directory: string) => Promise<DiskSpace>;
 }
 
-/** Polls from its construction until {@link close}. */
-export class SpaceGuard {
+/**
+ * Polls from its construction until {@link close}. It emits `low` each time the space becomes low, `exhausted` on every
+ * poll that finds the space exhausted, and `regained` when there is enough space again.
+ */
+export class SpaceGuard extends EventEmitter<{ low: []; exhausted: []; regained: [] }> {
   private state: SpaceState = 'enough';
   private space: DiskSpace = { free: Infinity, size: Infinity };
   private readReusable: ((signal: AbortSignal) => Promise<number>) | undefined;
   private readonly loop = new BackgroundLoop({ round: (signal) => this.poll(signal), ref: false });
-  private readonly lowListeners = new Set<() => void>();
-  private readonly exhaustedListeners = new Set<() => void>();
-  private readonly regainedListeners = new Set<() => void>();
 
   constructor(private readonly deps: SpaceGuardDeps) {
+    super();
     if (deps.minimumFreeBytes > 0) this.loop.wake();
   }
 
@@ -64,21 +66,6 @@ export class SpaceGuard {
   /** Counts what `read` returns as free space, for an engine that reuses the space inside its file. */
   countReusable(read: (signal: AbortSignal) => Promise<number>): void {
     this.readReusable = read;
-  }
-
-  /** Calls `listener` each time the space becomes low. */
-  onLow(listener: () => void): void {
-    this.lowListeners.add(listener);
-  }
-
-  /** Calls `listener` on every poll that finds the space exhausted. */
-  onExhausted(listener: () => void): void {
-    this.exhaustedListeners.add(listener);
-  }
-
-  /** Calls `listener` when there is enough space again. */
-  onRegained(listener: () => void): void {
-    this.regainedListeners.add(listener);
   }
 
   /**
@@ -115,7 +102,7 @@ export class SpaceGuard {
         minimumFreeBytes,
       );
       if (next !== this.state) this.enter(next);
-      if (next === 'exhausted') call(this.exhaustedListeners);
+      if (next === 'exhausted') this.emit('exhausted');
     } catch (error) {
       // An unreadable directory causes its own errors elsewhere, so this is no reason to reject writes.
       logger.error({ event: 'free-space-unknown', directory, error });
@@ -130,17 +117,13 @@ export class SpaceGuard {
     const { free } = this.space;
     if (next === 'enough') {
       logger.log({ event: 'disk-space-regained', directory, free });
-      call(this.regainedListeners);
+      this.emit('regained');
       return;
     }
     const reason = isShortOfInodes(this.space) && { reason: explain(PROBLEMS.INODES_EXHAUSTED) };
     logger.error({ event: `disk-space-${next}`, directory, free, ...reason });
-    if (before === 'enough') call(this.lowListeners);
+    if (before === 'enough') this.emit('low');
   }
-}
-
-function call(listeners: ReadonlySet<() => void>): void {
-  for (const listener of listeners) listener();
 }
 
 /** The `DISK_FULL` of a file system that has space, but cannot create enough files. */

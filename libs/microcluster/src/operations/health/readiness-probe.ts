@@ -121,7 +121,7 @@ export class ReadinessProbe {
     try {
       if (runtime.isOpen) runtime.opened.space.requireSpace();
       // A member that rejects only inserts stays ready, so that users can reach the application to delete rows.
-      if (runtime.isOpen) runtime.opened.capacity?.requireRoom('update');
+      if (runtime.isOpen) runtime.opened.capacity?.requireRoomForUpdates();
     } catch (error) {
       return errorMessage(error);
     }

@@ -5,7 +5,7 @@ import { listRaftFiles, snapshotsOf } from '@microcluster/dqlite/internal';
 import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { readDatabaseSize, readMemoryUsage } from '../../engine/database-size.js';
+import { readDatabaseSize } from '../../engine/database-size.js';
 import { openStandaloneNode, type StandaloneNode } from '../../engine/standalone-node.js';
 import type { ContentsRecord } from '../../copy/contents.js';
 import { removeSchemaGuard } from '../apply/schema-guard.js';
@@ -83,7 +83,7 @@ async function awaitSnapshot(
   signal: AbortSignal,
 ): Promise<void> {
   const { total } = await readDatabaseSize(sql, { signal });
-  if (total < SNAPSHOT_BYTES || (await readMemoryUsage(sql, { signal })) === undefined) return;
+  if (total < SNAPSHOT_BYTES) return;
   const timeout = timeLimit(SNAPSHOT_TIMEOUT_MS);
   while (!timeout.aborted && snapshotsOf(await listRaftFiles(directory)).length === 0)
     await sleep(POLL_MS, { signal });
