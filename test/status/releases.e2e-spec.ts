@@ -1,7 +1,5 @@
 /** Follows one cluster through the states of upgrades. Each test continues where the previous one ended. */
 /* oxlint-disable vitest/expect-expect -- expectState() has the assertions. */
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import { Microcluster } from '@microcluster/nest/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
@@ -177,16 +175,11 @@ it('passes rolloutz with what the database records while another member hangs', 
   }
 });
 
-it('describes a new member before its first heartbeat, and a previous release that kept no history', async () => {
+it('describes a new member before its first heartbeat', async () => {
   const program = testProgram('test/status/marked-application');
   await using single = await DaemonCluster.form(1, { program, heartbeat: '1h' });
   const [member] = single.members;
   expect(await member.control('status')).toContain('Rollback: No earlier version is on record\n');
-  await member.stop();
-  await rm(join(member.stateDir, 'database/releases.json'));
-  member.nextEnvironment['RELEASE'] = '2';
-  await member.start();
-  expect(await member.control('status')).toContain('Rollback: Possible to the previous release\n');
 });
 
 it('names the rollbacks that a single member can start with, the most recent first', async () => {

@@ -66,7 +66,7 @@ beforeEach(async () => {
   if (database === undefined) throw new Error('there is no engine');
   try {
     await sessionsOf(database.dataSource)((session) =>
-      applyMigrations(session, { extensions: [], external: [createNotes] }),
+      applyMigrations(session, { external: [createNotes] }),
     );
     const source = {
       sql: database.engine,

@@ -12,7 +12,6 @@ import {
 } from './migration-generator/plan-migrations.js';
 import { describeUnlistedEntities } from './migration-generator/unlisted-entities.js';
 import { errorMessage } from '../errors/causes.js';
-import { buildExtensions } from '../protocol/extensions.js';
 import type { ToolApplication } from './application.js';
 
 const requestSchema = z.object({
@@ -52,12 +51,7 @@ async function plan(
 ): Promise<MigrationPlan> {
   const template = await createDataSource(args);
   const { all: features, classes } = declaredFeatures();
-  const release = {
-    extensions: buildExtensions(args.apiExtensions),
-    external: args.migrations,
-    features,
-    classes,
-  };
+  const release = { external: args.migrations, features, classes };
   const database = await mkdtemp(path.join(directory, 'database-'));
   // Use no timeout, because the tool kills this process at its deadline.
   const { signal } = new AbortController();

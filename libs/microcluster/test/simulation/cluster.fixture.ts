@@ -84,7 +84,7 @@ export class SimulatedCluster {
     keyPairs: KeyPairs,
     size: number,
   ): Promise<SimulatedCluster> {
-    await applyMigrations(session, { extensions: [], external: [] });
+    await applyMigrations(session, { external: [] });
     const cluster = new SimulatedCluster(session, keyPairs);
     for (const member of cluster.members.slice(0, size)) await cluster.bootstrap(member);
     await cluster.settle();

@@ -60,7 +60,7 @@ export class VirtualCluster {
   private constructor(private readonly session: SqlSession) {}
 
   static async create(session: SqlSession, names: readonly string[]): Promise<VirtualCluster> {
-    await applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
+    await applyMigrations(session, { external: [] });
     const cluster = new VirtualCluster(session);
     for (const name of names) await cluster.admit(name);
     return cluster;

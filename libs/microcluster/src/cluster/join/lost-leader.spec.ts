@@ -34,7 +34,7 @@ async function open(): Promise<void> {
   dataSource = new DqliteDataSource({ engine, entities: [] });
   await dataSource.initialize();
   await sessionsOf(dataSource)((session) =>
-    applyMigrations(session, { extensions: [], external: [], now: new Date() }),
+    applyMigrations(session, { external: [], now: new Date() }),
   );
   coreTables = new CoreTables(
     dataSource,

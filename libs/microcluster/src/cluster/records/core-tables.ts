@@ -1,7 +1,7 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
 import { readSchemaState } from '../../database/migrations/apply/schema-state.js';
-import { engineExecutor } from '../../database/sql/engine-executor.js';
+import { executorOn } from '../../database/sql/any-connection.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
@@ -82,7 +82,7 @@ export class CoreTables {
   ): Promise<T> {
     this.requireDatabase();
     const database = this.dataSource.driver.engine;
-    if (direct) return work(tablesOf(engineExecutor(database, { ...callOptions, internal: true })));
+    if (direct) return work(tablesOf(executorOn(database, { ...callOptions, internal: true })));
     return this.dataSource.withOptions({ ...callOptions, internal: true }, () =>
       sessionsOf(this.dataSource)((session) =>
         work(tablesOf(session, this.lastSeen.watch(session, database))),

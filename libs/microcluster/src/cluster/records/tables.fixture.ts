@@ -43,10 +43,10 @@ export function tablesOf(session: FixtureSession): Tables {
   };
 }
 
-/** Creates empty tables for a release with these extensions. */
-export async function openTables(extensions: readonly string[] = []): Promise<FixtureTables> {
+/** Creates empty tables . */
+export async function openTables(): Promise<FixtureTables> {
   const session = await openFixtureSession();
-  await applyMigrations(session, { extensions, external: [] });
+  await applyMigrations(session, { external: [] });
   const tables = tablesOf(session);
   const coreTables: FixtureTables['coreTables'] = {
     read: (work) => work(tables),

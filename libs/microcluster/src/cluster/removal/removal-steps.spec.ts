@@ -1,6 +1,5 @@
 /** Tests removals that fail at each step and are retried, on the real tables and an in-memory cluster. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
@@ -20,7 +19,7 @@ let database: FixtureTables;
 let tables: Tables;
 
 beforeEach(async () => {
-  database = await openTables(INTERNAL_EXTENSIONS);
+  database = await openTables();
   ({ tables } = database);
   for (const host of [1, 2]) await addPending(tables, host);
   // The leader has had its first heartbeat, and the other member has spent its token.

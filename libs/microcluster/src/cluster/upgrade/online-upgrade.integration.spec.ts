@@ -57,7 +57,7 @@ async function start(name, release) {
     return 'serving';
   } catch (error) {
     if (!waiting.signal.aborted) throw error;
-    return (await gate.status()).waitingReason;
+    return (await gate.status()).waiting_reason;
   }
 }
 
@@ -118,7 +118,7 @@ describe.each(['migrations', 'library'])('marks in %s', (owner) => {
     expect(await columns()).toBe('text,flag');
     expect(await start('n2', next)).toBe('serving');
     const { schemas } = await gateOf(next).status();
-    expect(schemas.at(-1)).toMatchObject({ applied: 2, oldestCompatible: 2 });
+    expect(schemas.at(-1)).toMatchObject({ applied: 2, oldest_compatible: 2 });
   });
 
   it.each([60_000, 0])(

@@ -2,19 +2,19 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { isHalfJoined } from '../../database/migrations/apply/check-versions.js';
 import { schemaOf, type SchemaState } from '../../database/migrations/apply/schema-state.js';
 import { APPLICATION } from '../../database/tables/compatibility-table.js';
+import type { UpgradeReport } from '../../protocol/upgrade-report.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
-import { isOrdinaryRestart, planUpgrade, type MarkedRelease } from './plan-upgrade.js';
+import { planUpgrade, type MarkedRelease } from './plan-upgrade.js';
 
 /** The running release and five earlier ones. */
 const MAX_ENTRIES = 6;
 
 const entrySchema = z.object({
-  /** `null` for a release whose framework kept no history. */
+  /** `null` only in an entry that version 0.6 or earlier has derived from the database. */
   version: z.string().nullable(),
   internal: z.int(),
   kinds: z.record(z.string(), z.array(z.enum(['expand', 'contract', 'unmarked']))),
@@ -32,13 +32,6 @@ const file = new StateFile<Entry[]>({
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
 
-export interface EarlierRelease {
-  /** `null` if it is unknown, or the same as the running release's. */
-  readonly version: string | null;
-  /** Whether this member could start with it now. */
-  readonly isUsable: boolean;
-}
-
 export class ReleaseHistory {
   private member = '';
   private earlier: readonly Entry[] = [];
@@ -48,12 +41,9 @@ export class ReleaseHistory {
     private readonly running: MarkedRelease,
   ) {}
 
-  /** Call it before the member stores its release in the database, which may be the only record of the previous one. */
-  async load(member: string, state: SchemaState): Promise<void> {
+  async load(member: string): Promise<void> {
     this.member = member;
-    const stored = await file.read(this.directory);
-    const isKnown = stored !== undefined || isOrdinaryRestart(member, this.running, state);
-    const entries = isKnown ? (stored ?? []) : previousRelease(member, state);
+    const entries = (await file.read(this.directory)) ?? [];
     // Drop the later entries, which are no longer earlier releases after a rollback.
     const position = entries.findIndex((entry) => isDeepStrictEqual(entry, this.entry));
     this.earlier = position === -1 ? entries : entries.slice(0, position);
@@ -78,11 +68,11 @@ export class ReleaseHistory {
     return this.save();
   }
 
-  /** Oldest first. */
-  earlierReleases(state: SchemaState): EarlierRelease[] {
+  /** Oldest first. A version is `null` if it is unknown, or the same as the running release's. */
+  earlierReleases(state: SchemaState): NonNullable<UpgradeReport['earlier']> {
     return this.earlier.map((entry) => ({
       version: entry.version === this.args.version ? null : entry.version,
-      isUsable: canStart(this.member, releaseOf(entry), state),
+      usable: canStart(this.member, releaseOf(entry), state),
     }));
   }
 
@@ -117,19 +107,4 @@ function canStart(member: string, release: MarkedRelease, state: SchemaState): b
 function releaseOf({ internal, kinds, extensions, compatibility }: Entry): MarkedRelease {
   const versions = { internal, external: kinds[APPLICATION]?.length ?? 0 };
   return { versions, kinds: new Map(Object.entries(kinds)), extensions, compatibility };
-}
-
-/** What the database records about the member's release, unless that release cannot serve on a newer schema. */
-function previousRelease(name: string, state: SchemaState): Entry[] {
-  const member = state.members.find((it) => it.name === name);
-  if (member?.compatibility === undefined || isHalfJoined(member)) return [];
-  // The kind of an applied migration has no effect, and a serving release has only contract migrations left.
-  const kinds = [...member.versions].map(([owner, length]) => [
-    owner,
-    Array.from({ length }, (_, at) =>
-      at < schemaOf(state, owner).applied ? 'unmarked' : 'contract',
-    ),
-  ]);
-  const { schemaInternal: internal, extensions = [], compatibility } = member;
-  return [{ version: null, internal, kinds: Object.fromEntries(kinds), extensions, compatibility }];
 }

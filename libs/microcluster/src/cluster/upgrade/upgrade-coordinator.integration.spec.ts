@@ -84,6 +84,27 @@ async function pass(): Promise<number> {
   return engine.sent - before;
 }
 
+describe('a Go database', () => {
+  it('is migrated from the internal version 5', async () => {
+    await prepare();
+    await engine.run('DELETE FROM schemas WHERE type = 0 AND version = 6');
+    await engine.run('ALTER TABLE core_token_records DROP COLUMN expiry_date');
+    await engine.run('UPDATE core_cluster_members SET schema_internal = 5');
+
+    await pass();
+
+    expect(await dataSource.query('SELECT expiry_date FROM core_token_records')).toEqual([]);
+  });
+
+  it('is rejected before that version, with what to do', async () => {
+    await prepare();
+    await engine.run('DELETE FROM schemas WHERE type = 0 AND version > 4');
+    await engine.run('ALTER TABLE core_cluster_members RENAME TO internal_cluster_members');
+
+    await expect(pass()).rejects.toThrow('Upgrade the Go application');
+  });
+});
+
 describe("a member whose release matches the database's schema", () => {
   const never = new AbortController().signal;
   const passAs = (updates: readonly SchemaUpdate[]) =>

@@ -15,12 +15,9 @@ import {
   type UpgradePhase,
   type VersionCheck,
 } from '../../database/migrations/apply/check-versions.js';
+import { requireMigratable } from '../../database/migrations/apply/core-schema.js';
 import { applyGlobalPatch, hasGlobalPatch } from '../../database/migrations/apply/global-patch.js';
 import { restoreSchemaVersions } from '../../database/migrations/apply/lost-versions.js';
-import {
-  exchangeReleases,
-  storedVersions,
-} from '../../database/migrations/apply/release-exchange.js';
 import { guardSchema, isRejectedByGuard } from '../../database/migrations/apply/schema-guard.js';
 import {
   announceRelease,
@@ -35,6 +32,7 @@ import type {
 import { localRowMissing } from '../../database/sql/database-errors.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
+import { MembersTable } from '../../database/tables/members-table.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -42,6 +40,7 @@ import { isDatabaseFullError } from '../../errors/database-full.js';
 import { specificError } from '../../errors/specific-error.js';
 import { Features, type FeatureVersions } from '../../settings/features.js';
 import { kindOf, markedExtensions, withoutMark } from '../../settings/migration-marks.js';
+import type { UpgradeReport } from '../../protocol/upgrade-report.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { recoveryDigestFile } from '../../state/recovery-digest.js';
@@ -60,7 +59,7 @@ import { ReleaseHistory } from './release-history.js';
 import { rejectReplacedMigrations } from './replaced-migrations.js';
 import { retryFailedMigration } from './retry-failed-migration.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
-import { upgradeStatus, type UpgradeStatus } from './upgrade-status.js';
+import { describeSchemas } from './upgrade-status.js';
 import { UpgradeDryRun, type UpgradeDryRunResult } from './upgrade-dry-run.js';
 
 /** A file of statements that run once at the next start (protocol.md, "State directory"). */
@@ -101,7 +100,7 @@ export class UpgradeCoordinator implements MarkedRelease {
     private readonly features: Features = new Features(),
   ) {
     const { all, classes } = features;
-    const target = { extensions, external: args.migrations, features: all, classes };
+    const target = { external: args.migrations, features: all, classes };
     this.migrator = new Migrator(dataSource, target, args.logger);
     this.dryRun = new UpgradeDryRun({ args, dataSource, migrator: this.migrator }, this);
     this.history = new ReleaseHistory(args, this);
@@ -150,13 +149,14 @@ export class UpgradeCoordinator implements MarkedRelease {
     return this.read(readSchemaState, signal);
   }
 
-  async status(signal?: AbortSignal): Promise<UpgradeStatus> {
+  async status(signal?: AbortSignal): Promise<UpgradeReport> {
     const state = await this.dataSource.withOptions({ internal: true }, () => this.state(signal));
+    const earlier = this.history.earlierReleases(state);
     return {
-      ...upgradeStatus(this.migrator.lists, state),
-      earlierReleases: this.history.earlierReleases(state),
-      waitingReason: this.waitingReason,
-      contractFailure: pendingVersions(this, state).size > 0 ? this.contractFailure : undefined,
+      schemas: describeSchemas(this.migrator.lists, state),
+      ...(earlier.length > 0 && { earlier }),
+      waiting_reason: this.waitingReason,
+      contract_failure: pendingVersions(this, state).size > 0 ? this.contractFailure : undefined,
     };
   }
 
@@ -202,7 +202,7 @@ export class UpgradeCoordinator implements MarkedRelease {
    */
   async pass(name: string, signal: AbortSignal, waiting: Waiting): Promise<boolean> {
     let endsWait = await this.applyPatch();
-    await this.restoreSchemaVersions();
+    await this.checkSchemaVersions();
     const before = await this.read((executor) => storedVersions(executor, name));
     const { versions: release, notices } = this;
     const { stateDir, logger } = this.args;
@@ -261,7 +261,7 @@ export class UpgradeCoordinator implements MarkedRelease {
   ): Promise<boolean> {
     const { args, dataSource, migrator } = this;
     const state = await this.state(signal);
-    await this.history.load(name, state);
+    await this.history.load(name);
     await rejectReplacedMigrations({ args, dataSource, migrator }, state, signal);
     if (isOrdinaryRestart(name, this, state)) {
       // Check with a read first. All members may start at once, and would spend most of their start waiting for the
@@ -313,12 +313,12 @@ export class UpgradeCoordinator implements MarkedRelease {
     );
   }
 
-  /** The operator may have emptied all tables, including the one with the schema versions. */
-  private async restoreSchemaVersions(): Promise<void> {
+  /** Rejects a schema that is too old, and restores the versions if the operator has emptied all tables. */
+  private async checkSchemaVersions(): Promise<void> {
     const check = () =>
       this.dataSource.readTransaction((manager) => readSchemaVersions(executorOf(manager)));
     const { internal } = await this.dataSource.retrying(check, RETRY_OPTIONS);
-    if (internal > 0) return;
+    if (internal > 0) return requireMigratable(internal);
     const versions = await this.write((executor) => restoreSchemaVersions(executor, currentDate()));
     if (versions === undefined) return;
     this.args.logger.warn({ event: 'schema-versions-refilled', ...versions });
@@ -364,7 +364,9 @@ export class UpgradeCoordinator implements MarkedRelease {
     const { versions, extensions } = this;
     return this.write(async (executor) => {
       const before = await storedVersions(executor, name);
-      const members = await exchangeReleases(executor, { name, versions, extensions });
+      const table = new MembersTable(executor);
+      await table.updateRelease(name, versions, extensions);
+      const members = await table.list();
       const self = members.find((member) => member.name === name);
       if (self === undefined) throw localRowMissing(name);
       await this.announce(executor, self.id);
@@ -408,4 +410,13 @@ export class UpgradeCoordinator implements MarkedRelease {
     this.args.logger.warn({ event: 'release-behind', newer: check.newer });
     throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
   }
+}
+
+/** The versions in the row of the member called `name`, or `undefined` if there is no such row. */
+async function storedVersions(
+  executor: SqlExecutor,
+  name: string,
+): Promise<SchemaVersions | undefined> {
+  const row = await new MembersTable(executor).byName(name);
+  return row && { internal: row.schemaInternal, external: row.schemaExternal };
 }

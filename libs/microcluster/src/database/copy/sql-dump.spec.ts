@@ -6,7 +6,6 @@ import path from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SqliteEngine } from '@microcluster/dqlite';
-import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
 import { applyMigrations } from '../migrations/apply/migrations.js';
 import { dumpDatabase } from './sql-dump.js';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
@@ -87,7 +86,6 @@ async function run(...statements: string[]): Promise<void> {
 describe('the core tables', () => {
   it('have the specified layout', async () => {
     await applyMigrations(session, {
-      extensions: INTERNAL_EXTENSIONS,
       external: [],
       now: new Date(1_729_596_153_000),
     });
@@ -106,7 +104,6 @@ describe('the core tables', () => {
     expect(lines.slice(lines.indexOf('DELETE FROM sqlite_sequence;'))).toEqual([
       'DELETE FROM sqlite_sequence;',
       `INSERT INTO sqlite_sequence VALUES('schemas',6);`,
-      `INSERT INTO sqlite_sequence VALUES('core_cluster_members',0);`,
       `INSERT INTO sqlite_sequence VALUES('core_token_records',1);`,
       'COMMIT;',
       '',
@@ -116,7 +113,7 @@ describe('the core tables', () => {
   });
 
   it('are dumped without rows if schemaOnly is set', async () => {
-    await applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
+    await applyMigrations(session, { external: [] });
 
     const text = await dump(true);
     expect(text).toMatch(

@@ -69,7 +69,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
 
   function update(external: readonly ExternalUpdate[]) {
     return sessionsOf(database.dataSource)((session) =>
-      applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external, now: NOW }),
+      applyMigrations(session, { external, now: NOW }),
     );
   }
   const signal = () => AbortSignal.timeout(60_000);

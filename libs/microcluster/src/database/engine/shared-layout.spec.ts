@@ -1,5 +1,6 @@
 import { SqliteEngine } from '@microcluster/dqlite';
 import { expect, it, onTestFinished } from 'vitest';
+import { executorOn } from '../sql/any-connection.js';
 import { LayoutTable } from '../tables/layout-table.js';
 import { isWitnessAt, SharedLayout } from './shared-layout.js';
 
@@ -7,7 +8,7 @@ it('knows a witness that has joined since the last round, unless the leader does
   const sql = new SqliteEngine({ file: ':memory:' });
   await sql.open();
   onTestFinished(() => sql.close());
-  await new LayoutTable(sql, {}).write('2', { voters: 3, witness: true });
+  await new LayoutTable(executorOn(sql, {})).write('2', { voters: 3, witness: true });
   const [first, joiner] = [1n, 2n].map((id) => ({ id, address: `10.0.0.${id}:8443` }));
   const read = (members) =>
     new SharedLayout({ args: {}, app: { knownMembers: [first], members }, sql }).read(

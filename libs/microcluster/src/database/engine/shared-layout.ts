@@ -3,6 +3,7 @@ import type { DqliteApp, NodeInfo, SqlCallOptions, SqlExecutor } from '@microclu
 import { sameAddress } from '../../protocol/address.js';
 import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { executorOn } from '../sql/any-connection.js';
 import { CLUSTER_ROW, LayoutTable, type NodeSettings } from '../tables/layout-table.js';
 
 export interface ClusterLayout {
@@ -135,7 +136,7 @@ export class SharedLayout {
   }
 
   private table(wait: SqlCallOptions): LayoutTable {
-    return new LayoutTable(this.deps.sql, { ...wait, internal: true });
+    return new LayoutTable(executorOn(this.deps.sql, { ...wait, internal: true }));
   }
 }
 

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { DqliteError, SqliteEngine } from '@microcluster/dqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../settings/settings.fixture.js';
+import { executorOn } from '../sql/any-connection.js';
 import { CompactionTable } from '../tables/compaction-table.js';
 import { announceCompaction } from './spare-refresh.js';
 
@@ -16,5 +17,5 @@ it('announces a compaction when the leader has room for that write again', async
 
   await announceCompaction({ sql, logger: silentLogger }, 7, signal);
 
-  expect(await new CompactionTable(sql, {}).read()).toBe(7);
+  expect(await new CompactionTable(executorOn(sql, {})).read()).toBe(7);
 });

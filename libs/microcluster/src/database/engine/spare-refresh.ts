@@ -8,6 +8,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
+import { executorOn } from '../sql/any-connection.js';
 import { CompactionTable } from '../tables/compaction-table.js';
 
 const STEP_TIMEOUT_MS = 30_000;
@@ -33,7 +34,7 @@ export async function announceCompaction(
   const timeout = timeLimit(STEP_TIMEOUT_MS);
   for (; ; await sleep(RETRY_MS, { signal })) {
     try {
-      return await new CompactionTable(sql, { signal }).write(index);
+      return await new CompactionTable(executorOn(sql, { signal })).write(index);
     } catch (error) {
       if (timeout.aborted) return logger.warn({ event: 'compaction-not-announced', error });
     }
@@ -74,7 +75,8 @@ export class SpareRefresh {
     const oldest = await oldestStoredIndex(directory);
     if (oldest === undefined) return;
     const signal = anySignal(this.closing.signal, timeLimit(STEP_TIMEOUT_MS));
-    if (oldest > (await new CompactionTable(sql, { signal, internal: true }).read())) return;
+    const compactions = new CompactionTable(executorOn(sql, { signal, internal: true }));
+    if (oldest > (await compactions.read())) return;
     logger.log({ event: 'spare-refreshing' });
     await app.assign(app.id, 'stand-by', signal);
   }

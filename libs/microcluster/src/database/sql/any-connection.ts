@@ -1,5 +1,5 @@
 /** A connection to any database: either to an engine, or to a backup file. */
-import type { SqlParameter } from '@microcluster/dqlite';
+import type { SqlCallOptions, SqlParameter } from '@microcluster/dqlite';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
 /** The signal and deadline of one call. */
@@ -58,11 +58,11 @@ export async function withConnection<Connection extends AnyConnection, T>(
   }
 }
 
-/** An executor that returns rows as objects keyed by column name. */
+/** An executor that returns rows as objects keyed by column name. On an engine, each statement commits by itself. */
 export function executorOn(
-  connection: AnyConnection,
-  options: CallOptions,
-): Pick<SqlExecutor, 'query' | 'execute'> {
+  connection: Pick<AnyConnection, 'run'>,
+  options: CallOptions & Pick<SqlCallOptions, 'internal'>,
+): SqlExecutor {
   return {
     async query(sql, parameters = []) {
       const { columns, rows } = await connection.run(sql, parameters, options);

@@ -10,7 +10,7 @@ import { TABLE_REGISTRY } from './table-registry.js';
 let session: FixtureSession;
 beforeEach(async () => {
   session = await openFixtureSession();
-  await applyMigrations(session, { extensions: [], external: [] });
+  await applyMigrations(session, { external: [] });
 });
 afterEach(() => session.close());
 

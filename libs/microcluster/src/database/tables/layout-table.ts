@@ -1,5 +1,6 @@
 /** The table `core_layout`: the settings `voters` and `witness` of each node, and the number of voters in force. */
-import type { SqlCallOptions, SqlExecutor, SqlParameter } from '@microcluster/dqlite';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import { hasTable } from '../sql/has-table.js';
 
 export interface NodeSettings {
   readonly voters: number;
@@ -14,17 +15,13 @@ export const CLUSTER_ROW = 'cluster';
  * cluster with default settings does not have it.
  */
 export class LayoutTable {
-  constructor(
-    private readonly sql: Pick<SqlExecutor, 'run'>,
-    private readonly options: SqlCallOptions,
-  ) {}
+  constructor(private readonly executor: SqlExecutor) {}
 
   async read(): Promise<Map<string, NodeSettings>> {
-    const tables = await this.run(`SELECT 1 FROM sqlite_master WHERE name = 'core_layout'`);
-    const rows =
-      tables.length === 0 ? [] : await this.run('SELECT node, voters, witness FROM core_layout');
+    if (!(await hasTable(this.executor, 'core_layout'))) return new Map();
+    const rows = await this.executor.query('SELECT node, voters, witness FROM core_layout');
     return new Map(
-      rows.map(([node, voters, witness]) => [
+      rows.map(({ node, voters, witness }) => [
         String(node),
         { voters: Number(voters), witness: Number(witness) === 1 },
       ]),
@@ -32,26 +29,18 @@ export class LayoutTable {
   }
 
   async write(node: string, { voters, witness }: NodeSettings): Promise<void> {
-    await this.run(`CREATE TABLE IF NOT EXISTS core_layout (
+    await this.executor.execute(`CREATE TABLE IF NOT EXISTS core_layout (
   node    TEXT    PRIMARY KEY NOT NULL,
   voters  INTEGER NOT NULL,
   witness INTEGER NOT NULL
 )`);
-    await this.run('REPLACE INTO core_layout (node, voters, witness) VALUES (?, ?, ?)', [
-      node,
-      voters,
-      Number(witness),
-    ]);
+    await this.executor.execute(
+      'REPLACE INTO core_layout (node, voters, witness) VALUES (?, ?, ?)',
+      [node, voters, Number(witness)],
+    );
   }
 
   async delete(node: string): Promise<void> {
-    await this.run('DELETE FROM core_layout WHERE node = ?', [node]);
-  }
-
-  private async run(
-    sql: string,
-    parameters: SqlParameter[] = [],
-  ): Promise<readonly (readonly unknown[])[]> {
-    return (await this.sql.run(sql, parameters, this.options)).rows;
+    await this.executor.execute('DELETE FROM core_layout WHERE node = ?', [node]);
   }
 }

@@ -16,31 +16,16 @@ export function describeSchema({ internal, external }: SchemaVersions): string {
   return `${external} application migration${external === 1 ? '' : 's'} and ${internal} framework migrations`;
 }
 
-const TYPE_OF_KIND: SchemaVersionsByKind = { internal: 0, external: 1 };
-type SchemaVersionsByKind = Readonly<Record<SchemaKind, 0 | 1>>;
+const TYPE_OF_KIND = { internal: 0, external: 1 };
 
-const columnRow = z.object({ name: z.string() });
 const versionRow = z.object({ version: z.coerce.number(), type: z.coerce.number() });
-
-/**
- * The format of the table `schemas`: missing, with one version for both kinds (before migration 2), or with split
- * versions.
- */
-export type SchemasForm = 'absent' | 'joint' | 'split';
-
-/** Detects the format of the table `schemas`. */
-export async function readSchemasForm(executor: SqlExecutor): Promise<SchemasForm> {
-  const rows = await executor.query(`SELECT name FROM pragma_table_info('schemas')`);
-  const names = rows.map((row) => columnRow.parse(row).name);
-  if (names.length === 0) return 'absent';
-  return names.includes('type') ? 'split' : 'joint';
-}
 
 /** Reads the highest applied version of each kind, or 0 if there is none. */
 export async function readSchemaVersions(executor: SqlExecutor): Promise<SchemaVersions> {
-  const form = await readSchemasForm(executor);
-  if (form === 'absent') return { internal: 0, external: 0 };
-  if (form === 'joint') {
+  const columns = await executor.query(`SELECT name FROM pragma_table_info('schemas')`);
+  if (columns.length === 0) return { internal: 0, external: 0 };
+  // Before its migration 2, Go Microcluster has one version for both kinds.
+  if (!columns.some(({ name }) => name === 'type')) {
     const rows = await executor.query('SELECT max(version) AS version, 0 AS type FROM schemas');
     const joint = highest(rows, 0);
     return { internal: Math.min(joint, 1), external: Math.max(joint - 1, 0) };
@@ -51,13 +36,10 @@ export async function readSchemaVersions(executor: SqlExecutor): Promise<SchemaV
   return { internal: highest(rows, 0), external: highest(rows, 1) };
 }
 
-/** Creates the table in its current format. @param name `schemas_new` for a table that will replace the existing one */
-export async function createSchemas(
-  executor: SqlExecutor,
-  name: 'schemas' | 'schemas_new',
-): Promise<void> {
+/** Creates the table unless it exists. */
+export async function createSchemas(executor: SqlExecutor): Promise<void> {
   await executor.execute(
-    `CREATE TABLE ${name} (
+    `CREATE TABLE IF NOT EXISTS "schemas" (
   id         INTEGER  PRIMARY KEY AUTOINCREMENT NOT NULL,
   version    INTEGER  NOT NULL,
   type       INTEGER  NOT NULL,

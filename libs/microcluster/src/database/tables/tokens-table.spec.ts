@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
 import { applyMigrations } from '../migrations/apply/migrations.js';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 import { MembersTable, type NewMember } from './members-table.js';
@@ -15,7 +14,7 @@ let members: MembersTable;
 
 beforeEach(async () => {
   session = await openFixtureSession();
-  await applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
+  await applyMigrations(session, { external: [] });
   tokens = new TokensTable(session);
   members = new MembersTable(session);
 });

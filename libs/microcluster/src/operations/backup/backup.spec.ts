@@ -59,9 +59,7 @@ async function migrate(
   { dataSource }: Pick<OpenDatabase, 'dataSource'>,
   updates: readonly ExternalUpdate[] = external,
 ): Promise<void> {
-  await sessionsOf(dataSource)((session) =>
-    applyMigrations(session, { extensions: [], external: updates }),
-  );
+  await sessionsOf(dataSource)((session) => applyMigrations(session, { external: updates }));
 }
 
 /** Migrates as the daemon does during a restore: on the restore's engine, with the current release's migrations. */
@@ -612,7 +610,6 @@ describe.each(ENGINES)('the application of a backup on $name', ({ open }) => {
     const apply = (dataSource, migrations) =>
       sessionsOf(dataSource)((session) =>
         applyMigrations(session, {
-          extensions: [],
           external: ours,
           features: [parseFeature({ name: 'library', migrations })],
         }),

@@ -114,9 +114,7 @@ describe.each(ENGINES)('on $name', ({ name, open }) => {
   beforeAll(async () => {
     database = await open();
     ({ engine } = database);
-    await sessionsOf(database.dataSource)((session) =>
-      applyMigrations(session, { extensions: [], external: [] }),
-    );
+    await sessionsOf(database.dataSource)((session) => applyMigrations(session, { external: [] }));
   });
   afterAll(() => database.close());
 

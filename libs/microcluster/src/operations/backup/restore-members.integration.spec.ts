@@ -52,7 +52,7 @@ describe.each(ENGINES)('the members of a backup on $name', ({ open }) => {
     const external = migrations.map((script) => async (db) => {
       for (const { sql } of splitStatements(script)) await db.execute(sql);
     });
-    return sessionsOf(dataSource)((it) => applyMigrations(it, { extensions: [], external }));
+    return sessionsOf(dataSource)((it) => applyMigrations(it, { external }));
   }
 
   /** A member's position decides its ID, address and certificate. */

@@ -8,7 +8,7 @@ import {
   type ReleaseMember,
   type ReleaseState,
 } from './release-state.js';
-import type { UpgradeReport } from './upgrade-report.js';
+import type { UpgradeReport } from '../../protocol/upgrade-report.js';
 
 export function releasesOf(facts: Facts): OverviewReleases | null {
   const state = releaseStateOf(facts);

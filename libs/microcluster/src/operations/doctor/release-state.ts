@@ -2,7 +2,7 @@
 import type { OverviewSchema } from '../../protocol/overview.js';
 import { byName, reportersOf } from './fact-queries.js';
 import type { Facts } from './facts.js';
-import type { UpgradeReport } from './upgrade-report.js';
+import type { UpgradeReport } from '../../protocol/upgrade-report.js';
 import { upgradeMembers, upgradeOf, type Upgrade, type UpgradeMember } from './upgrade-state.js';
 
 /** docs/reference/status.md defines them. */

@@ -39,7 +39,7 @@ import { askLocalNode } from './member-summary.js';
 import type { FailedCheck, MemberReport, ReportedFinding } from './report.js';
 import { describeBrowserProblems, describeCertificate } from './reported-certificate.js';
 import { SingleFlight } from '../../async/single-flight.js';
-import { upgradeReportOf, type UpgradeReport } from './upgrade-report.js';
+import type { UpgradeReport } from '../../protocol/upgrade-report.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
@@ -215,8 +215,7 @@ export class ReportBuilder {
   /** Never uses a previous result, which could promise a rollback that is no longer possible. */
   async upgradeReport(signal: AbortSignal): Promise<UpgradeReport | undefined> {
     if (!this.deps.daemon.databaseStatus().transactions) return undefined;
-    const status = await this.upgrade.result(signal);
-    return status && upgradeReportOf(status);
+    return this.upgrade.result(signal);
   }
 
   async splitEvidence(): Promise<SplitEvidence> {

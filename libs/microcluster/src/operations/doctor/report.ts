@@ -13,7 +13,7 @@ import {
 } from '../../protocol/scalars.js';
 import { writeLoadSchema } from '../../protocol/write-load.js';
 import { storedCauseSchema } from '../../state/repair-cause.js';
-import { upgradeReportSchema } from './upgrade-report.js';
+import { upgradeReportSchema } from '../../protocol/upgrade-report.js';
 
 const nodeSchema = goObject({
   id: z.codec(z.union([z.int(), z.bigint()]), z.bigint(), {

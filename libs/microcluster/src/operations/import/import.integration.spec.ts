@@ -32,9 +32,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
   let database: OpenDatabase;
   beforeAll(async () => {
     database = await open();
-    await sessionsOf(database.dataSource)((session) =>
-      applyMigrations(session, { extensions: [], external: [] }),
-    );
+    await sessionsOf(database.dataSource)((session) => applyMigrations(session, { external: [] }));
   });
   afterAll(() => database.close());
   afterEach(() =>

@@ -1,5 +1,6 @@
 import { SqliteEngine } from '@microcluster/dqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { executorOn } from '../../database/sql/any-connection.js';
 import { VerificationTable } from '../../database/tables/verification-table.js';
 import { decideVerdict, type CheckedMember } from './decide-verdict.js';
 import { Verification } from './verification.js';
@@ -67,7 +68,7 @@ describe('the daily verification', () => {
         await sql.close();
       });
       if (hoursAgo !== undefined) {
-        await new VerificationTable(sql, {}).write(
+        await new VerificationTable(executorOn(sql, {})).write(
           Buffer.alloc(8),
           new Date(Date.now() - hoursAgo * 3_600_000),
         );

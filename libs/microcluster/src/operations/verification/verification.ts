@@ -8,6 +8,7 @@ import { isGoPeer } from '../../client/peer-kind.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
+import { executorOn } from '../../database/sql/any-connection.js';
 import { VerificationTable } from '../../database/tables/verification-table.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -121,7 +122,9 @@ export class Verification {
   }
 
   private table(signal: AbortSignal): VerificationTable {
-    return new VerificationTable(this.deps.runtime.opened.sql, { signal, internal: true });
+    return new VerificationTable(
+      executorOn(this.deps.runtime.opened.sql, { signal, internal: true }),
+    );
   }
 }
 

@@ -115,7 +115,7 @@ export class Project implements Disposable {
   }
 
   private release(external: ExternalUpdate[]): SchemaTarget {
-    return { extensions: [], external, features: this.features, classes: this.classes };
+    return { external, features: this.features, classes: this.classes };
   }
 
   private async open<T>(

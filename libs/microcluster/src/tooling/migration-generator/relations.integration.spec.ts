@@ -422,7 +422,6 @@ describe('a constraint', () => {
       acceptedConstraints: ['foreign key t(p)'],
     });
     const target = {
-      extensions: [],
       external: [...project.migrations, expand(orphaning)],
       enforceClaims: true,
     };

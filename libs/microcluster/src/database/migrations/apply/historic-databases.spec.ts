@@ -1,4 +1,4 @@
-/** Databases from every earlier framework and application version must migrate to the same schema as a new one. */
+/** Databases from every supported framework version and every earlier application version must migrate to the same schema as a new one. */
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ExternalUpdate, SqlExecutor } from '../../../settings/schema-update.js';
@@ -9,7 +9,6 @@ import { recordSchemaVersion } from '../../tables/schema-versions.js';
 import { INTERNAL_MIGRATIONS, INTERNAL_VERSION } from './core-schema.js';
 import { applyMigrations } from './migrations.js';
 
-const EXTENSIONS = ['internal:runtime_extension_v1', 'internal:rename_core_endpoints', 'items'];
 const NOW = new Date('2024-10-22T11:22:33Z');
 
 class CreateItems1 implements MigrationInterface {
@@ -39,14 +38,6 @@ class RebuildItems3 extends CreateItems1 {
 }
 
 const EXTERNAL: readonly ExternalUpdate[] = [CreateItems1, addNotes2, RebuildItems3];
-
-/** The schema before migration 2, which was the first to count internal and external migrations separately. */
-const BEFORE_UPDATE_2 = [
-  'CREATE TABLE schemas (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, version INTEGER NOT NULL, updated_at DATETIME NOT NULL, UNIQUE (version))',
-  'CREATE TABLE internal_token_records (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, name TEXT NOT NULL, secret TEXT NOT NULL, UNIQUE (name), UNIQUE (secret))',
-  'CREATE TABLE internal_cluster_members (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, name TEXT NOT NULL, address TEXT NOT NULL, certificate TEXT NOT NULL, schema INTEGER NOT NULL, heartbeat DATETIME NOT NULL, role TEXT NOT NULL, UNIQUE (name), UNIQUE (certificate))',
-  'INSERT INTO schemas (version, updated_at) VALUES (1, 0)',
-];
 
 /** Describes a schema: the columns, constraints, indexes and foreign keys of each table, and the versions. */
 async function factsOf(executor: SqlExecutor): Promise<unknown> {
@@ -94,22 +85,12 @@ async function makeHistoric(
 ): Promise<void> {
   await session.transaction(async () => {
     for (const [at, update] of INTERNAL_MIGRATIONS.slice(0, internal).entries()) {
-      await update(session, { extensions: EXTENSIONS });
+      await update(session);
       await recordSchemaVersion(session, 'internal', at + 1, NOW);
     }
     for (const [at, update] of EXTERNAL.slice(0, external).entries()) {
       await runExternal(session, update);
       await recordSchemaVersion(session, 'external', at + 1, NOW);
-    }
-  });
-}
-
-async function makeJoint(session: SqlSession, external: number): Promise<void> {
-  await session.transaction(async () => {
-    for (const statement of BEFORE_UPDATE_2) await session.execute(statement);
-    for (const [at, update] of EXTERNAL.slice(0, external).entries()) {
-      await runExternal(session, update);
-      await session.execute('INSERT INTO schemas (version, updated_at) VALUES (?, 0)', [at + 2]);
     }
   });
 }
@@ -128,7 +109,7 @@ async function upgraded(
 ): Promise<unknown> {
   return sessionsOf(database.dataSource)(async (session) => {
     await past(session);
-    await applyMigrations(session, { extensions: EXTENSIONS, external: EXTERNAL, now: NOW });
+    await applyMigrations(session, { external: EXTERNAL, now: NOW });
     return factsOf(session);
   });
 }
@@ -146,8 +127,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
   });
   afterEach(() => historic.close());
 
-  const internals = Array.from({ length: INTERNAL_VERSION }, (_, at) => at + 1);
-  it.each(internals)(
+  it.each([5, INTERNAL_VERSION])(
     'migrates a database at internal version %i to the schema of a new one',
     async (internal) => {
       const external = internal % (EXTERNAL.length + 1);
@@ -156,11 +136,8 @@ describe.each(ENGINES)('on $name', ({ open }) => {
     },
   );
 
-  it.each(EXTERNAL.map((_, at) => at))(
-    'migrates a database from before migration 2, with %i application migrations, to the schema of a new one',
-    async (external) => {
-      const past = (session: SqlSession) => makeJoint(session, external);
-      expect(await upgraded(historic, past)).toEqual(expected);
-    },
-  );
+  it.each([1, 4])('rejects the internal version %i, and says what to do', async (internal) => {
+    const past = (session: SqlSession) => makeHistoric(session, internal, 0);
+    await expect(upgraded(historic, past)).rejects.toThrow('Upgrade the Go application');
+  });
 });

@@ -14,7 +14,7 @@ const updates: readonly SchemaUpdate[] = ['first', 'second', 'third'].map((table
 let database: OpenDatabase;
 const update = (count: number) =>
   sessionsOf(database.dataSource)((session) =>
-    applyMigrations(session, { extensions: [], external: updates.slice(0, count) }),
+    applyMigrations(session, { external: updates.slice(0, count) }),
   );
 const refill = () =>
   database.dataSource.transaction((manager) =>

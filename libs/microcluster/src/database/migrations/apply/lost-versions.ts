@@ -5,7 +5,6 @@ import { hasTable } from '../../sql/has-table.js';
 import { APPLICATION, CompatibilityTable } from '../../tables/compatibility-table.js';
 import {
   createSchemas,
-  readSchemasForm,
   readSchemaVersions,
   recordSchemaVersion,
   type SchemaKind,
@@ -43,7 +42,7 @@ export async function restoreSchemaVersions(
   for (const { owner, version } of await new CompatibilityTable(executor).list()) {
     if (owner === APPLICATION) ran.external = Math.max(ran.external, version);
   }
-  if ((await readSchemasForm(executor)) === 'absent') await createSchemas(executor, 'schemas');
+  await createSchemas(executor);
   const known = await readSchemaVersions(executor);
   for (const kind of KINDS) {
     for (let version = known[kind] + 1; version <= ran[kind]; version += 1) {

@@ -22,9 +22,7 @@ const Tags = migration('CreateTags1750000000000', 'tags');
 
 let database: OpenDatabase;
 const update = (...external: ExternalUpdate[]) =>
-  sessionsOf(database.dataSource)((session) =>
-    applyMigrations(session, { extensions: [], external }),
-  );
+  sessionsOf(database.dataSource)((session) => applyMigrations(session, { external }));
 
 beforeEach(async () => {
   const [engine] = ENGINES;

@@ -33,7 +33,7 @@ import {
 import { DatabaseEpoch } from '../../tables/database-epoch.js';
 import { FeaturesTable, type StoredFeature } from '../../tables/features-table.js';
 import { readSchemaVersions, recordSchemaVersion } from '../../tables/schema-versions.js';
-import { INTERNAL_MIGRATIONS } from './core-schema.js';
+import { INTERNAL_MIGRATIONS, requireMigratable } from './core-schema.js';
 import { MigrationHooks } from './migration-hooks.js';
 import { withoutSchemaGuard } from './schema-guard.js';
 import type { OwnerVersions } from './schema-state.js';
@@ -65,8 +65,6 @@ export interface MigrationOptions {
 
 /** The schema that {@link applyMigrations} migrates to. */
 export interface SchemaTarget extends MigrationOptions {
-  /** The daemon's API extensions, including the internal ones. */
-  readonly extensions: readonly string[];
   /** The application's migrations in order. Version n is the nth entry. */
   readonly external: readonly ExternalUpdate[];
   readonly features?: readonly Feature[];
@@ -115,7 +113,7 @@ export async function applyMigrations(
   const { features: declared = [], enforceClaims = false, now = currentDate() } = target;
   const { observe = (_, apply) => apply() } = target;
   return withoutForeignKeys(session, async ({ guarded }) => ({
-    internal: await session.transaction(() => applyInternal(session, target, now)),
+    internal: await session.transaction(() => applyInternal(session, now)),
     ...(await session.transaction(async () => {
       const upTo = await target.upTo?.(session);
       const hooks = new MigrationHooks(session, declared);
@@ -183,19 +181,16 @@ export function hasApplied({ internal, external, features = [] }: AppliedMigrati
   return internal.length + external.length + features.length > 0;
 }
 
-async function applyInternal(
-  session: SqlSession,
-  target: SchemaTarget,
-  now: Date,
-): Promise<number[]> {
+async function applyInternal(session: SqlSession, now: Date): Promise<number[]> {
   const { internal: applied } = await readSchemaVersions(session);
   const known = INTERNAL_MIGRATIONS.length;
   if (applied > known) throw SchemaUpdateError.tooNew('internal', applied, known);
+  requireMigratable(applied);
   const versions = [];
   for (const [index, migration] of INTERNAL_MIGRATIONS.slice(applied).entries()) {
     const version = applied + index + 1;
     try {
-      await migration(session, target);
+      await migration(session);
     } catch (cause) {
       throw SchemaUpdateError.failed('internal', version, 'internal', cause);
     }

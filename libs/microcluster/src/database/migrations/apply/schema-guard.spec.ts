@@ -17,7 +17,7 @@ describe.each(ENGINES)('a guarded schema on $name', ({ open }) => {
   let database: OpenDatabase;
   const update = (count: number) =>
     sessionsOf(database.dataSource)((session) =>
-      applyMigrations(session, { extensions: [], external: updates.slice(0, count) }),
+      applyMigrations(session, { external: updates.slice(0, count) }),
     );
   const addMember = (name: string, version: number, heartbeat: Date) =>
     database.engine.run(

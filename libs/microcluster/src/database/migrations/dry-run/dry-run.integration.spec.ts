@@ -64,9 +64,7 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
     { dataSource }: Pick<OpenDatabase, 'dataSource'>,
     external: readonly SchemaUpdate[],
   ) {
-    return sessionsOf(dataSource)((session) =>
-      applyMigrations(session, { extensions: [], external }),
-    );
+    return sessionsOf(dataSource)((session) => applyMigrations(session, { external }));
   }
 
   function dryRun(update: SchemaUpdate, limits: { timeoutMs?: number; minimumFreeBytes?: number }) {
@@ -74,7 +72,7 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
       if (event.event === 'schema-trial-progress') steps.add(event.step);
       else events.push(event);
     };
-    const target = { extensions: [], external: [createNotes, update] };
+    const target = { external: [createNotes, update] };
     const apply: DryRunDeps['apply'] = async (copy, progress, signal) => {
       const dataSource = database.dataSource.onEngine(copy);
       await dataSource.initialize();
