@@ -1,4 +1,5 @@
 /** Streams cluster events from one daemon (`GET /core/1.0/events`). */
+import { text as textOf } from 'node:stream/consumers';
 import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
@@ -121,12 +122,6 @@ async function parse(endpoint: Endpoint, data: string): Promise<StreamedEvent | 
 
 function isEventStream(type: string | readonly string[] | undefined): boolean {
   return typeof type === 'string' && type.startsWith('text/event-stream');
-}
-
-async function textOf(body: Readable): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of body) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks).toString('utf8');
 }
 
 function badReply(endpoint: Endpoint, reason: string, cause?: unknown): MicroclusterClientError {

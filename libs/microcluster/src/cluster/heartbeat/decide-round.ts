@@ -5,6 +5,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import type { ClusterMember, HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import { clusterMemberOf } from '../records/member-list.js';
 
 /** The inputs of the decision. */
 export interface RoundInput {
@@ -108,16 +109,7 @@ export function heartbeatInfoOf(
 ): HeartbeatInfo {
   const members = round.members.map(({ row, role }): [string, ClusterMember] => [
     row.address,
-    {
-      ...trustedOf(row),
-      role,
-      schema_internal_version: row.schemaInternal,
-      schema_external_version: row.schemaExternal,
-      last_heartbeat: row.name === self ? now : row.heartbeat,
-      status: '',
-      extensions: [...(row.extensions ?? [])],
-      secret: '',
-    },
+    clusterMemberOf({ ...row, role, heartbeat: row.name === self ? now : row.heartbeat }, ''),
   ]);
   return {
     begin_round: false,

@@ -2,6 +2,7 @@
  * Keep-alive connections to other members. A connection is reused as long as the credentials of both sides are
  * unchanged.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { KeepAliveConnection } from '../../client/http-connection.js';
 
 interface Entry {
@@ -29,7 +30,8 @@ export class PeerConnectionPool {
     for (const known of this.entries.keys()) if (!members.has(known)) this.drop(known);
     if (this.isClosed || !members.has(address)) return undefined;
     const known = this.entries.get(address);
-    if (known !== undefined && isSame(known.credentials, credentials)) return known.connection;
+    if (known !== undefined && isDeepStrictEqual(known.credentials, credentials))
+      return known.connection;
     this.drop(address);
     const connection = new KeepAliveConnection();
     this.entries.set(address, { credentials, connection });
@@ -46,8 +48,4 @@ export class PeerConnectionPool {
     this.entries.get(address)?.connection.close();
     this.entries.delete(address);
   }
-}
-
-function isSame(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((text, at) => text === b[at]);
 }

@@ -57,26 +57,8 @@ export class SqlEndpoints {
   ) {}
 
   @CoreRoute('GET', '/core/internal/sql', DUMP)
-  dumpInternal(request: CoreRequest) {
-    return this.dump(request);
-  }
-
   @CoreRoute('GET', '/core/control/sql', DUMP)
-  dumpControl(request: CoreRequest) {
-    return this.dump(request);
-  }
-
-  @CoreRoute('POST', '/core/internal/sql', BATCH)
-  batchInternal(request: CoreRequest) {
-    return this.batch(request);
-  }
-
-  @CoreRoute('POST', '/core/control/sql', BATCH)
-  batchControl(request: CoreRequest) {
-    return this.batch(request);
-  }
-
-  private async dump({ query, signal }: CoreRequest) {
+  async dump({ query, signal }: CoreRequest) {
     const text = await dumpDatabase(withPriority(this.runtime.opened.sql), {
       schemaOnly: query.get('schema') === '1',
       signal: this.withTimeout(signal),
@@ -84,7 +66,9 @@ export class SqlEndpoints {
     return encodeValue(sqlDumpSchema, { text });
   }
 
-  private async batch({ audit, body, query, signal }: CoreRequest) {
+  @CoreRoute('POST', '/core/internal/sql', BATCH)
+  @CoreRoute('POST', '/core/control/sql', BATCH)
+  async batch({ audit, body, query, signal }: CoreRequest) {
     const { query: text } = parseValue(sqlQuerySchema, body, 'SQLQuery');
     const readOnly = query.get('read_only') === '1';
     const writes = readOnly ? undefined : summarizeWrites(text);

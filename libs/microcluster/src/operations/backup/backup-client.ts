@@ -3,6 +3,7 @@
  * otherwise.
  */
 import { createReadStream } from 'node:fs';
+import { text as textOf } from 'node:stream/consumers';
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { startDeadline, type RawReply, type RequestOptions } from '../../client/exchange.js';
@@ -191,11 +192,9 @@ async function writeBackup(
 }
 
 async function errorFromResponse({ status, statusText, body }: RawReply): Promise<unknown> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of body) chunks.push(Buffer.from(chunk));
+  const text = await textOf(body);
   try {
-    const text = Buffer.concat(chunks).toString('utf8');
-    await readEnvelope({ status, statusText, text }, PATH);
+    readEnvelope({ status, statusText, text }, PATH);
   } catch (error) {
     return error;
   }

@@ -14,14 +14,12 @@ import {
 } from '../../database/member-rows/member-keys.js';
 import { readContents, schemaObjects } from '../../database/copy/read-contents.js';
 import { executorOn } from '../../database/sql/any-connection.js';
+import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import { CompatibilityTable, type Expansion } from '../../database/tables/compatibility-table.js';
 import { invalidBackupError } from './backup-format.js';
 import { openFileDatabase, type FileDatabase } from './file-database.js';
 import { isSqliteBackup, readSqliteHeader } from './sqlite-backup.js';
 import { readTextBackup } from './legacy/text-backup.js';
-
-/** The timeout for reading one large table. */
-const STATEMENT_TIMEOUT_MS = 60 * 60_000;
 
 /**
  * Yields the records of a backup that has already been verified.
@@ -44,7 +42,7 @@ export async function* backupContents(
   try {
     const opened = await openFileDatabase(engine, file, 'read');
     ({ close } = opened);
-    const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
+    const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
     for await (const record of readContents(opened.connection, options)) {
       // Omit an older backup's header, whose fields are zero regardless of their values in the database.
       if (exact || record.kind !== 'header') yield record;
@@ -82,7 +80,7 @@ export async function backupSchema(
     }
     return { objects, histories: new Map(), expansions: [], members };
   }
-  const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
+  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   let database: FileDatabase | undefined;
   try {
     database = await openFileDatabase(engine, file, 'read');

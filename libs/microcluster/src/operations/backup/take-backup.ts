@@ -21,6 +21,7 @@ import {
   type CallOptions,
   withConnection,
 } from '../../database/sql/any-connection.js';
+import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable, storedFeatureSchema } from '../../database/tables/features-table.js';
 import { readSchemaVersions } from '../../database/tables/schema-versions.js';
@@ -32,8 +33,6 @@ import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup } from './sqlite-backup.js';
 
-/** The timeout for reading one large table. */
-const STATEMENT_TIMEOUT_MS = 60 * 60_000;
 const MIB = 1024 * 1024;
 /** Large chunks reduce overhead, because each chunk passes through the event loops of two processes. */
 const CHUNK_BYTES = MIB;
@@ -105,7 +104,7 @@ async function copyInto(
   source: BackupSource,
   signal: AbortSignal,
 ): Promise<BackupHeader> {
-  const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
+  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   return withConnection(source.sql, signal, async (from) => {
     const to = await openFileDatabase(source.sql.name, file, 'write');
     try {

@@ -1,4 +1,5 @@
 /** Checks that all members run the same release, schema version, API extensions and engine. */
+import { groupBy } from '../../database/sql/group-by.js';
 import { describeSchema } from '../../database/tables/schema-versions.js';
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
@@ -67,13 +68,11 @@ interface Comparison {
 }
 
 function differing(members: readonly Reporter[], comparison: Comparison): Finding[] {
-  const groups = new Map<string, string[]>();
-  for (const { name, report } of members) {
-    const value = comparison.of(report);
-    groups.set(value, [...(groups.get(value) ?? []), name]);
-  }
+  const groups = groupBy(members, ({ report }) => comparison.of(report));
   if (groups.size < 2) return [];
-  const described = [...groups].map(([value, names]) => `${formatList(names)}: ${value || 'none'}`);
+  const described = [...groups].map(
+    ([value, group]) => `${formatList(group.map(({ name }) => name))}: ${value || 'none'}`,
+  );
   return [
     {
       severity: comparison.severity,

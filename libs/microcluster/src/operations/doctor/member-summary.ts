@@ -1,11 +1,9 @@
 /** A member's summary: the few values that show whether its last report is still valid. It needs no leader. */
 import { storesInTime, type FollowerProgress } from '@microcluster/dqlite/internal';
-import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { z } from 'zod';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isGoPeer } from '../../client/peer-kind.js';
-import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import { parseValue } from '../../protocol/parse-body.js';
@@ -34,21 +32,6 @@ export type MemberSummary = z.output<typeof memberSummarySchema>;
 /** The summary without the sizes of the lags, which change all the time. */
 export function stableSummary(summary: MemberSummary | undefined): object | undefined {
   return summary && { ...summary, lagging: summary.lagging?.map(({ address }) => address) };
-}
-
-/** @param timeoutMs how long to wait for the local database node */
-export async function localSummary(
-  member: {
-    readonly version: string;
-    readonly daemon: Pick<Daemon, 'databaseStatus'>;
-    readonly runtime: Pick<MemberRuntime, 'opened'>;
-  },
-  timeoutMs: number,
-): Promise<MemberSummary> {
-  const { version, daemon, runtime } = member;
-  const node = await askLocalNode(runtime, timeLimit(timeoutMs));
-  const { open, text } = daemon.databaseStatus();
-  return { version, database_open: open, database_status: text, ...node };
 }
 
 /** Never rejects. */

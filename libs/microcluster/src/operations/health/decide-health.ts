@@ -126,8 +126,7 @@ export function decideReplication({
 export function decideLeading({ view, isWitness }: LeadingFacts): HealthCheck {
   const name = 'leadership';
   if (isWitness) return failed(name, 'this member is a witness, which serves no requests');
-  if (view.kind === 'skipped') return failed(name, 'not checked, because the database is not open');
-  if (view.kind === 'failed') return failed(name, view.reason);
+  if (view.kind !== 'succeeded') return failedProbe(name, view);
   const { self, leader } = view.value;
   if (leader === undefined) return failed(name, 'this member knows of no leader');
   return sameAddress(self, leader)
@@ -136,16 +135,10 @@ export function decideLeading({ view, isWitness }: LeadingFacts): HealthCheck {
 }
 
 function membersCheck(unavailable: WaitingFacts['unavailable']): HealthCheck {
-  switch (unavailable.kind) {
-    case 'skipped':
-      return failed('members', 'not checked, because the database is not open');
-    case 'failed':
-      return failed('members', unavailable.reason);
-    case 'succeeded':
-      return unavailable.value.length === 0
-        ? ok('members', 'all members are online')
-        : failed('members', `offline or stopping: ${unavailable.value.join(', ')}`);
-  }
+  if (unavailable.kind !== 'succeeded') return failedProbe('members', unavailable);
+  return unavailable.value.length === 0
+    ? ok('members', 'all members are online')
+    : failed('members', `offline or stopping: ${unavailable.value.join(', ')}`);
 }
 
 /**
@@ -212,27 +205,16 @@ const NO_LEADER =
   'this member cannot reach a leader, and may itself be cut off; run "microctl doctor" here and on another member';
 
 function leaderCheck(leader: Outcome<string>): HealthCheck {
-  switch (leader.kind) {
-    case 'skipped':
-      return failed('leader', 'not checked, because the database is not open');
-    case 'failed':
-      return failed('leader', `${leader.reason}; ${NO_LEADER}`);
-    case 'succeeded':
-      return leader.value === ''
-        ? failed('leader', NO_LEADER)
-        : ok('leader', `the leader is ${leader.value}`);
-  }
+  if (leader.kind === 'skipped') return failedProbe('leader', leader);
+  if (leader.kind === 'failed') return failed('leader', `${leader.reason}; ${NO_LEADER}`);
+  return leader.value === ''
+    ? failed('leader', NO_LEADER)
+    : ok('leader', `the leader is ${leader.value}`);
 }
 
 function queryCheck(query: Outcome<number>): HealthCheck {
-  switch (query.kind) {
-    case 'skipped':
-      return failed('query', 'not checked, because the database is not open');
-    case 'failed':
-      return failed('query', query.reason);
-    case 'succeeded':
-      return ok('query', `the leader responded to a query in ${Math.ceil(query.value)} ms`);
-  }
+  if (query.kind !== 'succeeded') return failedProbe('query', query);
+  return ok('query', `the leader responded to a query in ${Math.ceil(query.value)} ms`);
 }
 
 function certificatesCheck({ certificates, now }: ReadyFacts): HealthCheck {
@@ -244,6 +226,12 @@ function certificatesCheck({ certificates, now }: ReadyFacts): HealthCheck {
   return first.expires <= now
     ? failed('certificates', `${text} expired on ${first.expires.toISOString()}; rotate it`)
     : ok('certificates', `${text} is the first to expire, on ${first.expires.toISOString()}`);
+}
+
+function failedProbe(name: string, outcome: Outcome<unknown>): HealthCheck {
+  const reason =
+    outcome.kind === 'failed' ? outcome.reason : 'not checked, because the database is not open';
+  return failed(name, reason);
 }
 
 function ok(name: string, reason: string): HealthCheck {

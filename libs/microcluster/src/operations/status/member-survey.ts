@@ -25,7 +25,7 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
 import { readFileFacts, type FileFacts } from '../doctor/file-facts.js';
-import { fetchSummary, localSummary, type MemberSummary } from '../doctor/member-summary.js';
+import { askLocalNode, fetchSummary, type MemberSummary } from '../doctor/member-summary.js';
 import { ReportBuilder } from '../doctor/report-builder.js';
 import { SplitProbe } from '../doctor/split-probe.js';
 import {
@@ -94,14 +94,15 @@ export class MemberSurvey {
 
   /** This member's summary. */
   async summary(): Promise<MemberSummary> {
-    const { args, daemon, runtime } = this;
+    const node = await askLocalNode(this.runtime, this.limit('localNode'));
+    const { open, text } = this.daemon.databaseStatus();
     const held = this.virtualAddress.status?.held;
     const hooks = this.hooks.names;
     return {
-      ...(await localSummary(
-        { version: args.version, daemon, runtime },
-        this.limitMs('localNode'),
-      )),
+      version: this.args.version,
+      database_open: open,
+      database_status: text,
+      ...node,
       ...(held !== undefined && { holds_virtual_address: held }),
       ...(hooks.length > 0 && { running_hooks: hooks }),
     };
