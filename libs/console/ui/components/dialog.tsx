@@ -4,6 +4,7 @@ import { X } from 'lucide-preact';
 import type { ComponentChildren, JSX, VNode } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { Button } from './button.js';
+import { withValues } from './field.js';
 import { ErrorBoundary } from './panel.js';
 
 const current = signal<{ readonly key: number; readonly dialog: VNode } | undefined>(undefined);
@@ -58,12 +59,7 @@ export function Dialog(props: DialogProps): JSX.Element {
         if (!busy) closeDialog();
       }}
     >
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (!busy) props.onSubmit?.(new FormData(event.currentTarget));
-        }}
-      >
+      <form onSubmit={withValues((values) => !busy && props.onSubmit?.(values))}>
         <div class="dialog-header">
           <h2 id={id}>{props.title}</h2>
           <Button

@@ -1,4 +1,5 @@
-import { createContext, type ComponentChildren, type JSX } from 'preact';
+import type { Signal } from '@preact/signals';
+import { createContext, type ComponentChildren, type JSX, type SubmitEventHandler } from 'preact';
 import { useContext, useEffect, useId, useRef } from 'preact/hooks';
 import { messageOf, type ApiError } from '../api/client.js';
 
@@ -50,6 +51,31 @@ export function Field(props: {
   );
 }
 
+/** An input for a name or a code, which the browser neither completes nor capitalizes. `entered` receives its text. */
+export function TextInput({
+  entered,
+  ...attributes
+}: JSX.IntrinsicElements['input'] & { readonly entered?: Signal<string> }): JSX.Element {
+  return (
+    <input
+      autocomplete="off"
+      autocapitalize="off"
+      onInput={entered && ((event) => (entered.value = event.currentTarget.value))}
+      {...attributes}
+    />
+  );
+}
+
+/** A form's `onSubmit`, which passes the values of the named fields to `submit` instead of leaving the page. */
+export function withValues(
+  submit: (values: FormData) => unknown,
+): SubmitEventHandler<HTMLFormElement> {
+  return (event) => {
+    event.preventDefault();
+    submit(new FormData(event.currentTarget));
+  };
+}
+
 /** Checkboxes that together are one field of a form. */
 export function FieldGroup(props: {
   readonly label: string;
@@ -75,8 +101,7 @@ export function Choice<Value extends string>(props: {
   readonly label: string;
   /** The text of each option. */
   readonly options: Readonly<Record<Value, string>>;
-  readonly value: Value;
-  readonly onChange: (value: Value) => void;
+  readonly selected: Signal<Value>;
 }): JSX.Element {
   return (
     <div class="choice" role="group" aria-label={props.label}>
@@ -84,8 +109,8 @@ export function Choice<Value extends string>(props: {
         <button
           key={value}
           type="button"
-          aria-pressed={value === props.value}
-          onClick={() => props.onChange(value)}
+          aria-pressed={value === props.selected.value}
+          onClick={() => (props.selected.value = value)}
         >
           {props.options[value]}
         </button>

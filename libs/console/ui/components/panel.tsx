@@ -1,8 +1,10 @@
 /** The frames of a page and of its sections. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useId } from 'preact/hooks';
+import type { Resource } from '../api/resource.js';
 import { PRODUCT_NAME } from '../branding.js';
-import { Failure } from './states.js';
+import { Failure, Loaded } from './states.js';
+import { Table, type TableProps } from './table.js';
 
 interface FrameProps {
   readonly title: string;
@@ -44,6 +46,23 @@ export function Panel({ title, description, actions, children }: FrameProps): JS
       </div>
       <ErrorBoundary>{children}</ErrorBoundary>
     </section>
+  );
+}
+
+type TablePanelProps<Row> = Omit<FrameProps, 'children'> &
+  Pick<TableProps<Row>, 'columns' | 'rowKey' | 'empty'> & {
+    /** Go encodes an empty list as `null`. */
+    readonly resource: Resource<readonly Row[] | null>;
+  };
+
+/** A panel that shows only the rows of a resource. Its title also names the table. */
+export function TablePanel<Row>(props: TablePanelProps<Row>): JSX.Element {
+  const { resource, columns, rowKey, empty, ...frame } = props;
+  const table = { label: frame.title, columns, rowKey, empty };
+  return (
+    <Panel {...frame}>
+      <Loaded resource={resource}>{(rows) => <Table {...table} rows={rows ?? []} />}</Loaded>
+    </Panel>
   );
 }
 

@@ -7,7 +7,7 @@ import { logIn, logoutNotice, session, sessionCheck } from '../api/session.js';
 import { HAS_USERS, PRODUCT_NAME, withCommandName } from '../branding.js';
 import { Button } from '../components/button.js';
 import { Command } from '../components/command.js';
-import { Field } from '../components/field.js';
+import { Field, TextInput, withValues } from '../components/field.js';
 import { Notice } from '../components/notice.js';
 import { Loaded } from '../components/states.js';
 import { microctl } from '../format.js';
@@ -38,11 +38,12 @@ function LoginForm(): JSX.Element {
   const wantsCode = useSignal(!HAS_USERS);
   const linkCode = loginCode.value;
   const asksPassword = linkCode === undefined && !wantsCode.value;
-  const submit = async (form: HTMLFormElement): Promise<void> => {
+  const submit = async (values: FormData): Promise<void> => {
+    if (isRunning.value) return;
     isRunning.value = true;
     error.value = undefined;
     try {
-      const entered = (name: string): string => String(new FormData(form).get(name));
+      const entered = (name: string): string => String(values.get(name));
       await logIn(
         asksPassword
           ? { name: entered('username'), password: entered('password') }
@@ -60,14 +61,7 @@ function LoginForm(): JSX.Element {
     error.value = undefined;
   };
   return (
-    <form
-      class="stack padded"
-      method="post"
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (!isRunning.value) void submit(event.currentTarget);
-      }}
-    >
+    <form class="stack padded" method="post" onSubmit={withValues(submit)}>
       <StartNotice />
       {linkCode === undefined ? (
         <>
@@ -111,13 +105,7 @@ function PasswordFields(): JSX.Element {
   return (
     <>
       <Field label="Name">
-        <input
-          name="username"
-          required
-          autocomplete="username"
-          autocapitalize="off"
-          spellcheck={false}
-        />
+        <TextInput name="username" required autocomplete="username" spellcheck={false} />
       </Field>
       <Field label="Password">
         <input type="password" name="password" required autocomplete="current-password" />
@@ -131,7 +119,7 @@ function CodeField(): JSX.Element {
     <>
       <Command label="Get a login link on any member" text={microctl('console')} />
       <Field label="Login code" hint="Open the link, or paste it here.">
-        <input name="code" required autocomplete="off" autocapitalize="off" spellcheck={false} />
+        <TextInput name="code" required spellcheck={false} />
       </Field>
     </>
   );

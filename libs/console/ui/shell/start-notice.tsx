@@ -1,8 +1,7 @@
 /** Says why a machine with the setup page cannot start, for example after its IP has changed. */
 import type { SetupState } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
-import { request } from '../api/client.js';
-import { useLoader } from '../api/resource.js';
+import { useResource } from '../api/resource.js';
 import { HAS_SETUP } from '../branding.js';
 import { Notice } from '../components/notice.js';
 
@@ -10,10 +9,7 @@ const POLL_MS = 2_500;
 
 /** It needs no session, because a login needs the database. */
 export function StartNotice(): JSX.Element | null {
-  const notice = useLoader(
-    HAS_SETUP ? 'start-notice' : undefined,
-    (signal) => request<SetupState>('GET', 'core/1.0/setup', { signal }),
-    { everyMs: POLL_MS },
-  ).data?.notice;
+  const target = HAS_SETUP ? 'core/1.0/setup' : undefined;
+  const notice = useResource<SetupState>(target, { everyMs: POLL_MS }).data?.notice;
   return notice === undefined ? null : <Notice tone="warning">{notice}</Notice>;
 }

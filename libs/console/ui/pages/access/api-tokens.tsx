@@ -12,9 +12,9 @@ import { Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
 import { Field } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
-import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { TablePanel } from '../../components/panel.js';
+import { Empty } from '../../components/states.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatDuration, microctl } from '../../format.js';
 import { GRANT_FIELDS, useGrant } from './scopes.js';
@@ -64,23 +64,19 @@ export function ApiTokens(): JSX.Element {
     </ActionButton>
   );
   return (
-    <Panel title="API tokens" description="Scripts authenticate with a token." actions={create}>
-      <Loaded resource={tokens}>
-        {(rows) => (
-          <Table
-            label="API tokens"
-            columns={COLUMNS}
-            rows={rows}
-            rowKey={({ id }) => id}
-            empty={
-              <Empty icon={KeyRound} title="No API tokens">
-                Create one to take backups or read the status from another machine.
-              </Empty>
-            }
-          />
-        )}
-      </Loaded>
-    </Panel>
+    <TablePanel
+      title="API tokens"
+      description="Scripts authenticate with a token."
+      actions={create}
+      resource={tokens}
+      columns={COLUMNS}
+      rowKey={({ id }) => id}
+      empty={
+        <Empty icon={KeyRound} title="No API tokens">
+          Create one to take backups or read the status from another machine.
+        </Empty>
+      }
+    />
   );
 }
 

@@ -4,7 +4,7 @@ import type { JSX } from 'preact';
 import type { OfferedScope } from '../../../src/access/access.types.js';
 import { useResource } from '../../api/resource.js';
 import { can } from '../../api/session.js';
-import { Field, FieldGroup } from '../../components/field.js';
+import { Field, FieldGroup, TextInput } from '../../components/field.js';
 import { Loaded } from '../../components/states.js';
 
 /** In ascending order. Each preset includes the scopes of those before it. */
@@ -31,12 +31,7 @@ export function useGrant(nameHint: string): Grant {
   const fields = (
     <>
       <Field label="Name" name="name" hint={nameHint}>
-        <input
-          required
-          autocomplete="off"
-          autocapitalize="off"
-          onInput={(event) => (name.value = event.currentTarget.value)}
-        />
+        <TextInput required entered={name} />
       </Field>
       {field}
     </>

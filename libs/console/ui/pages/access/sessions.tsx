@@ -10,9 +10,9 @@ import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badge, Badges } from '../../components/badge.js';
 import { Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
-import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { TablePanel } from '../../components/panel.js';
+import { Empty } from '../../components/states.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
 import { GRANT_FIELDS, useGrant } from './scopes.js';
@@ -52,23 +52,15 @@ export function Sessions(): JSX.Element {
     </ActionButton>
   );
   return (
-    <Panel
+    <TablePanel
       title="Sessions"
       description={`A login link${HAS_USERS ? ' or a password' : ''} starts a session.`}
       actions={create}
-    >
-      <Loaded resource={sessions}>
-        {(rows) => (
-          <Table
-            label="Sessions"
-            columns={COLUMNS}
-            rows={rows}
-            rowKey={({ id }, index) => id ?? index}
-            empty={<Empty icon={Link} title="No sessions" />}
-          />
-        )}
-      </Loaded>
-    </Panel>
+      resource={sessions}
+      columns={COLUMNS}
+      rowKey={({ id }, index) => id ?? index}
+      empty={<Empty icon={Link} title="No sessions" />}
+    />
   );
 }
 

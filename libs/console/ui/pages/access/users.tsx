@@ -13,9 +13,9 @@ import {
   NewPasswordFields,
   newPasswordIn,
 } from '../../components/new-password.js';
-import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { TablePanel } from '../../components/panel.js';
+import { Empty } from '../../components/states.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
 import { GRANT_FIELDS, useGrant, useScopes } from './scopes.js';
@@ -44,23 +44,19 @@ export function Users(): JSX.Element {
     </ActionButton>
   );
   return (
-    <Panel title="Users" description="A user logs in with a password." actions={add}>
-      <Loaded resource={users}>
-        {(rows) => (
-          <Table
-            label="Users"
-            columns={COLUMNS}
-            rows={rows}
-            rowKey={({ name }) => name}
-            empty={
-              <Empty icon={UserRound} title="No users">
-                Add one to log in without a login link.
-              </Empty>
-            }
-          />
-        )}
-      </Loaded>
-    </Panel>
+    <TablePanel
+      title="Users"
+      description="A user logs in with a password."
+      actions={add}
+      resource={users}
+      columns={COLUMNS}
+      rowKey={({ name }) => name}
+      empty={
+        <Empty icon={UserRound} title="No users">
+          Add one to log in without a login link.
+        </Empty>
+      }
+    />
   );
 }
 

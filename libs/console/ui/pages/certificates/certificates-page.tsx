@@ -11,9 +11,9 @@ import { Details } from '../../components/details.js';
 import { Dialog } from '../../components/dialog.js';
 import { Field, FieldGroup } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
-import { Page, Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { Page, TablePanel } from '../../components/panel.js';
+import { Empty } from '../../components/states.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
 
@@ -40,23 +40,15 @@ export function CertificatesPage(): JSX.Element {
   );
   return (
     <Page title="Certificates">
-      <Panel
+      <TablePanel
         title="Server certificates"
         description="Browsers and scripts verify these certificates. All members present the one that you install."
         actions={install}
-      >
-        <Loaded resource={certificates}>
-          {(rows) => (
-            <Table
-              label="Server certificates"
-              columns={COLUMNS}
-              rows={rows}
-              rowKey={({ server }) => server}
-              empty={<Empty icon={ShieldCheck} title="No server uses TLS" />}
-            />
-          )}
-        </Loaded>
-      </Panel>
+        resource={certificates}
+        columns={COLUMNS}
+        rowKey={({ server }) => server}
+        empty={<Empty icon={ShieldCheck} title="No server uses TLS" />}
+      />
     </Page>
   );
 }

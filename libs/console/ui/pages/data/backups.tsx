@@ -1,8 +1,7 @@
 import type { DaemonBackupSettings } from '@microcluster/nest/client';
 import { Download as DownloadIcon } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { isDatabaseDown, messageOf } from '../../api/client.js';
-import type { Json } from '../../api/client.js';
+import { isDatabaseDown, messageOf, type Json } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { can, isDisconnected } from '../../api/session.js';
 import { Badge } from '../../components/badge.js';

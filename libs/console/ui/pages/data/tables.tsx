@@ -48,14 +48,7 @@ export function Tables(): JSX.Element {
         key={name}
         title={name}
         description={type && TYPE_NAMES[type]}
-        actions={
-          <Choice
-            label="Show"
-            options={VIEWS}
-            value={view.value}
-            onChange={(value) => (view.value = value)}
-          />
-        }
+        actions={<Choice label="Show" options={VIEWS} selected={view} />}
       >
         {view.value === 'rows' ? <TableRows table={name} /> : <TableSchemaView table={name} />}
       </Panel>

@@ -3,12 +3,13 @@ import type { LockInfo } from '@microcluster/services/locks';
 import { LockOpen } from 'lucide-preact';
 import type { JSX } from 'preact';
 import type { Json } from '../../api/client.js';
+import { TablePanel } from '../../components/panel.js';
 import { Empty } from '../../components/states.js';
 import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatDuration } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
-import { actionsColumn, NamedRows } from './parts.js';
+import { actionsColumn } from './parts.js';
 
 /** A row of `microctl locks list`. */
 type Lock = Json<LockInfo>;
@@ -36,11 +37,12 @@ export function Locks(): JSX.Element {
     </Empty>
   );
   return (
-    <NamedRows
+    <TablePanel
       title="Locks"
       description="The locks that members hold now."
       resource={locks}
       columns={columns}
+      rowKey={({ name }) => name}
       empty={empty}
     />
   );

@@ -68,14 +68,7 @@ export function QueueJobs({ queue }: { readonly queue: QueueSummary }): JSX.Elem
   });
   const states: readonly JobState[] = state === undefined ? JOB_STATES : [state];
   const total = states.reduce((sum, it) => sum + queue[it], 0);
-  const choice = (
-    <Choice
-      label="State"
-      options={FILTERS}
-      value={filter.value}
-      onChange={(value) => (filter.value = value)}
-    />
-  );
+  const choice = <Choice label="State" options={FILTERS} selected={filter} />;
   return (
     <Panel title={`Jobs of ${queue.name}`} actions={choice}>
       <Loaded resource={jobs}>

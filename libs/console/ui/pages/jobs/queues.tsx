@@ -3,12 +3,13 @@ import type { QueueSummary } from '@microcluster/services/queue';
 import { ListTodo } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { Badge } from '../../components/badge.js';
+import { TablePanel } from '../../components/panel.js';
 import { Empty } from '../../components/states.js';
 import type { Column } from '../../components/table.js';
 import { capitalize, formatDuration, formatNumber } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
 import { JOB_STATES } from './job.js';
-import { actionsColumn, NamedRows, NameLink, selectedOf, State } from './parts.js';
+import { actionsColumn, NameLink, selectedOf, State } from './parts.js';
 import { QueueJobs } from './queue-jobs.js';
 
 const COUNT_COLUMNS = JOB_STATES.map((state): Column<QueueSummary> => ({
@@ -57,11 +58,12 @@ export function Queues(props: { readonly name: string | undefined }): JSX.Elemen
   );
   return (
     <>
-      <NamedRows
+      <TablePanel
         title="Queues"
         description="The stored jobs of each queue, by state."
         resource={queues}
         columns={columns}
+        rowKey={({ name }) => name}
         empty={empty}
       />
       {selected !== undefined && <QueueJobs key={selected.name} queue={selected} />}

@@ -3,13 +3,13 @@ import type { RunInfo, ScheduledJobInfo } from '@microcluster/services/schedule'
 import { CalendarClock } from 'lucide-preact';
 import type { JSX } from 'preact';
 import type { Json } from '../../api/client.js';
-import { Panel } from '../../components/panel.js';
+import { Panel, TablePanel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
 import { Missing, Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatDuration } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
-import { actionsColumn, NamedRows, NameLink, selectedOf, State, TimeOrNone } from './parts.js';
+import { actionsColumn, NameLink, selectedOf, State } from './parts.js';
 
 const MAX_RUNS = 20;
 /** The doctor's tolerance for the clocks of successive leaders. */
@@ -53,7 +53,10 @@ export function Schedules(props: { readonly name: string | undefined }): JSX.Ele
       title: 'State',
       render: ({ state }) => <State value={state === 'unknown' ? 'not in this release' : state} />,
     },
-    { title: 'Next run', render: ({ next }) => <TimeOrNone value={next} /> },
+    {
+      title: 'Next run',
+      render: ({ next }) => (next === null ? <Missing text="None" /> : <Time value={next} />),
+    },
     {
       title: 'Last run',
       render: ({ last, outcome }) =>
@@ -74,11 +77,12 @@ export function Schedules(props: { readonly name: string | undefined }): JSX.Ele
   );
   return (
     <>
-      <NamedRows
+      <TablePanel
         title="Schedules"
         description="One member runs each job at its planned time."
         resource={schedules}
         columns={columns}
+        rowKey={({ name }) => name}
         empty={empty}
       />
       {selected !== undefined && <Runs name={selected} />}

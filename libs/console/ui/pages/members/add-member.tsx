@@ -1,6 +1,7 @@
 /** Issues a join token, and shows it until the new member has joined. */
 import type { OverviewMember } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
+import { Plus } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { request } from '../../api/client.js';
@@ -11,7 +12,7 @@ import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Button } from '../../components/button.js';
 import { Command, Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
-import { Field } from '../../components/field.js';
+import { Field, TextInput } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { QrCode } from '../../components/qr-code.js';
 import { count, microctl } from '../../format.js';
@@ -20,6 +21,14 @@ import { RemoveMemberDialog } from './remove-member.js';
 
 const LIFETIMES_IN_HOURS = [1, 3, 24];
 const NANOSECONDS_PER_HOUR = 3_600e9;
+
+export function AddMemberButton(): JSX.Element {
+  return (
+    <ActionButton variant="primary" icon={Plus} scope="members" dialog={<AddMemberDialog />}>
+      Add member
+    </ActionButton>
+  );
+}
 
 export function AddMemberDialog(props: { readonly name?: string }): JSX.Element {
   const name = useSignal(props.name ?? '');
@@ -44,13 +53,7 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
         label="Name"
         hint="The name of the new member, usually its host name. Each member needs its own."
       >
-        <input
-          required
-          value={name.value}
-          autocomplete="off"
-          autocapitalize="off"
-          onInput={(event) => (name.value = event.currentTarget.value)}
-        />
+        <TextInput required value={name.value} entered={name} />
       </Field>
       {holder !== undefined && (
         <NameTaken holder={holder} onChoose={(free) => (name.value = free)} />

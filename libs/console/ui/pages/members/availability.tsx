@@ -19,14 +19,7 @@ const range = signal<keyof typeof RANGES>('1h');
 export function Availability(): JSX.Element {
   const history = useHistory(range.value);
   const description = explainAvailability(useOverview().data);
-  const choice = (
-    <Choice
-      label="Time range"
-      options={RANGES}
-      value={range.value}
-      onChange={(value) => (range.value = value)}
-    />
-  );
+  const choice = <Choice label="Time range" options={RANGES} selected={range} />;
   return (
     <Panel title="Availability" description={description} actions={choice}>
       <Loaded resource={history}>

@@ -5,9 +5,9 @@ import type { JSX } from 'preact';
 import { path, request, type Json } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
-import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { TablePanel } from '../../components/panel.js';
+import { Empty } from '../../components/states.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
 import { JoinDialog } from './add-member.js';
@@ -51,23 +51,17 @@ export function JoinTokens(): JSX.Element {
     onEvents: true,
   });
   return (
-    <Panel title="Join tokens">
-      <Loaded resource={tokens}>
-        {(rows) => (
-          <Table
-            label="Join tokens"
-            columns={COLUMNS}
-            rows={rows ?? []}
-            rowKey={({ name }) => name}
-            empty={
-              <Empty icon={Ticket} title="No join tokens">
-                A token appears here from its creation until it is used or expires.
-              </Empty>
-            }
-          />
-        )}
-      </Loaded>
-    </Panel>
+    <TablePanel
+      title="Join tokens"
+      resource={tokens}
+      columns={COLUMNS}
+      rowKey={({ name }) => name}
+      empty={
+        <Empty icon={Ticket} title="No join tokens">
+          A token appears here from its creation until it is used or expires.
+        </Empty>
+      }
+    />
   );
 }
 

@@ -1,11 +1,9 @@
-import { Plus } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useOverview } from '../../api/overview.js';
 import { can } from '../../api/session.js';
-import { ActionButton } from '../../components/action.js';
 import { Page, Panel } from '../../components/panel.js';
 import { Loaded } from '../../components/states.js';
-import { AddMemberDialog } from './add-member.js';
+import { AddMemberButton } from './add-member.js';
 import { Availability } from './availability.js';
 import { JoinTokens } from './join-tokens.js';
 import { MemberTable } from './member-table.js';
@@ -17,13 +15,8 @@ import './members.css';
 export function MembersPage(): JSX.Element {
   const overview = useOverview();
   const releases = overview.data && <UpgradeProgress overview={overview.data} />;
-  const add = (
-    <ActionButton variant="primary" icon={Plus} scope="members" dialog={<AddMemberDialog />}>
-      Add member
-    </ActionButton>
-  );
   return (
-    <Page title="Members" actions={add}>
+    <Page title="Members" actions={<AddMemberButton />}>
       {overview.data?.upgrade && releases}
       <Panel title="Current members">
         <Loaded resource={overview}>{(data) => <MemberTable overview={data} />}</Loaded>

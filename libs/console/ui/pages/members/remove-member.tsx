@@ -8,7 +8,7 @@ import { useResource } from '../../api/resource.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Advice } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
-import { Field } from '../../components/field.js';
+import { Field, TextInput } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { Loaded } from '../../components/states.js';
 import { microctl } from '../../format.js';
@@ -84,11 +84,7 @@ export function RemoveMemberDialog(props: RemovalProps): JSX.Element {
         </Notice>
       )}
       <Field label={`Type ${name} to confirm`}>
-        <input
-          autocomplete="off"
-          autocapitalize="off"
-          onInput={(event) => (typed.value = event.currentTarget.value)}
-        />
+        <TextInput entered={typed} />
       </Field>
     </ActionDialog>
   );

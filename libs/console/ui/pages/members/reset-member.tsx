@@ -8,7 +8,7 @@ import { HAS_SETUP } from '../../branding.js';
 import { ActionDialog } from '../../components/action.js';
 import { Command } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
-import { Field } from '../../components/field.js';
+import { Field, TextInput } from '../../components/field.js';
 import { HiddenUserName } from '../../components/new-password.js';
 import { Notice } from '../../components/notice.js';
 import { microctl } from '../../format.js';
@@ -70,11 +70,7 @@ export function ResetMemberDialog({ name }: { readonly name: string }): JSX.Elem
       </Notice>
       <BackupButton />
       <Field label={`Type ${name} to confirm`}>
-        <input
-          autocomplete="off"
-          autocapitalize="off"
-          onInput={(event) => (typed.value = event.currentTarget.value)}
-        />
+        <TextInput entered={typed} />
       </Field>
       <HiddenUserName name={user.name} />
       <Field label="Your password" name="password">

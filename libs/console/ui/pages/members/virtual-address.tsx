@@ -8,7 +8,7 @@ import { useOverview } from '../../api/overview.js';
 import { useResource } from '../../api/resource.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Details } from '../../components/details.js';
-import { Field } from '../../components/field.js';
+import { Field, TextInput } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
@@ -100,13 +100,7 @@ function SetDialog({ current }: SettingProps): JSX.Element {
         name="address"
         hint="An unused IP address in the members' network, outside the range of its DHCP server."
       >
-        <input
-          required
-          autocomplete="off"
-          autocapitalize="off"
-          spellcheck={false}
-          onInput={(event) => (text.value = event.currentTarget.value)}
-        />
+        <TextInput required spellcheck={false} entered={text} />
       </Field>
       {current !== undefined && <LossWarning current={current} />}
       <Field

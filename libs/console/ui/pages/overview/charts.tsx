@@ -26,14 +26,7 @@ export function useHistory(span: HistoryRange): Resource<History> {
 
 export function Charts(): JSX.Element {
   const history = useHistory(range.value);
-  const choice = (
-    <Choice
-      label="Time range"
-      options={RANGES}
-      value={range.value}
-      onChange={(value) => (range.value = value)}
-    />
-  );
+  const choice = <Choice label="Time range" options={RANGES} selected={range} />;
   return (
     <Panel title="Database" actions={choice}>
       <Loaded resource={history}>{(data) => <Plots history={data} />}</Loaded>

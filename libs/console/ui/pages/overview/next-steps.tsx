@@ -1,29 +1,22 @@
 /** Says how to get from one or two members to a cluster that survives a failure. */
-import { Plus } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useOverview } from '../../api/overview.js';
 import { HAS_SETUP, PRODUCT_NAME } from '../../branding.js';
-import { ActionButton } from '../../components/action.js';
 import { Panel } from '../../components/panel.js';
 import { count } from '../../format.js';
 import { href } from '../../shell/router.js';
-import { AddMemberDialog } from '../members/add-member.js';
+import { AddMemberButton } from '../members/add-member.js';
 import { membersToAdd } from './summary.js';
 
 export function NextSteps(): JSX.Element | null {
   const overview = useOverview().data;
   const missing = overview === undefined ? 0 : membersToAdd(overview);
   if (missing === 0) return null;
-  const add = (
-    <ActionButton variant="primary" icon={Plus} scope="members" dialog={<AddMemberDialog />}>
-      Add member
-    </ActionButton>
-  );
   return (
     <Panel
       title="Next steps"
       description={`The cluster needs ${count(missing, 'more member')} to survive the failure of a machine.`}
-      actions={add}
+      actions={<AddMemberButton />}
     >
       <ol class="next-steps">
         <li>Install {PRODUCT_NAME} on another machine.</li>

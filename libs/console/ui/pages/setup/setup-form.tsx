@@ -5,7 +5,7 @@ import type { JSX } from 'preact';
 import { ApiError, messageOf } from '../../api/client.js';
 import { runSetup } from '../../api/setup.js';
 import { Button } from '../../components/button.js';
-import { Choice, Field, FieldErrorContext } from '../../components/field.js';
+import { Choice, Field, FieldErrorContext, TextInput, withValues } from '../../components/field.js';
 import { NewPasswordFields, newPasswordIn } from '../../components/new-password.js';
 import { Notice } from '../../components/notice.js';
 import { href } from '../../shell/router.js';
@@ -51,15 +51,7 @@ export function SetupForm(props: {
   const isLost = error.value instanceof ApiError && error.value.status === 0;
   const failure = isLost ? (status.failure ?? LOST) : (error.value ?? status.failure ?? undefined);
   return (
-    <form
-      class="stack padded"
-      method="post"
-      hidden={props.isHidden}
-      onSubmit={(event) => {
-        event.preventDefault();
-        void submit(new FormData(event.currentTarget));
-      }}
-    >
+    <form class="stack padded" method="post" hidden={props.isHidden} onSubmit={withValues(submit)}>
       <FieldErrorContext.Provider value={props.isHidden ? undefined : inField}>
         {operation === 'administrator' ? (
           <p>
@@ -67,12 +59,7 @@ export function SetupForm(props: {
           </p>
         ) : (
           <>
-            <Choice
-              label="Operation"
-              options={CHOICES}
-              value={operation}
-              onChange={(value) => (choice.value = value)}
-            />
+            <Choice label="Operation" options={CHOICES} selected={choice} />
             <MemberFields status={status} isJoining={operation === 'join'} />
           </>
         )}
@@ -103,14 +90,7 @@ function MemberFields(props: {
         name="name"
         hint={props.isJoining ? 'It must be the name that you entered in “Add member”.' : undefined}
       >
-        <input
-          name="name"
-          required
-          defaultValue={name}
-          autocomplete="off"
-          autocapitalize="off"
-          spellcheck={false}
-        />
+        <TextInput name="name" required defaultValue={name} spellcheck={false} />
       </Field>
       <Field
         label="Address"
@@ -152,13 +132,7 @@ function AdministratorFields(): JSX.Element {
         name="user"
         hint="The name for the login, such as alice or an email address."
       >
-        <input
-          name="username"
-          required
-          autocomplete="username"
-          autocapitalize="off"
-          spellcheck={false}
-        />
+        <TextInput name="username" required autocomplete="username" spellcheck={false} />
       </Field>
       <NewPasswordFields label="Password" />
     </>

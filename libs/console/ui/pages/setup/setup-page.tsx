@@ -7,7 +7,7 @@ import { messageOf } from '../../api/client.js';
 import { cancelSetup, codeError, enterCode, isSubmitting, setup } from '../../api/setup.js';
 import { PRODUCT_NAME, withCommandName } from '../../branding.js';
 import { Button } from '../../components/button.js';
-import { Field, FieldErrorContext } from '../../components/field.js';
+import { Field, FieldErrorContext, TextInput, withValues } from '../../components/field.js';
 import { Notice } from '../../components/notice.js';
 import { Progress } from '../../components/progress.js';
 import { Brand } from '../../shell/brand.js';
@@ -44,13 +44,7 @@ export function SetupPage(): JSX.Element {
 
 function CodeForm(): JSX.Element {
   return (
-    <form
-      class="stack padded"
-      onSubmit={(event) => {
-        event.preventDefault();
-        enterCode(String(new FormData(event.currentTarget).get('code')));
-      }}
-    >
+    <form class="stack padded" onSubmit={withValues((it) => enterCode(String(it.get('code'))))}>
       <p>This machine is not in a cluster yet. Its setup code shows that it is yours.</p>
       <FieldErrorContext.Provider value={codeError.value}>
         <Field
@@ -64,13 +58,7 @@ function CodeForm(): JSX.Element {
             </>
           }
         >
-          <input
-            name="code"
-            required
-            autocomplete="off"
-            autocapitalize="characters"
-            spellcheck={false}
-          />
+          <TextInput name="code" required autocapitalize="characters" spellcheck={false} />
         </Field>
       </FieldErrorContext.Provider>
       <Button type="submit" variant="primary">
