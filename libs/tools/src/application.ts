@@ -1,12 +1,11 @@
 /** Runs a request inside the built application, which alone knows its entities and migrations. */
-import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { anySignal } from '@microcluster/nest/timers';
-import { Child } from './dev/child.js';
+import { Child, startWatchdog } from './dev/child.js';
 import { inheritedEnvironment } from './dev/environment.js';
 import { withBuildLock } from './dev/project-lock.js';
 import { isPartOfBuild, runBuild } from './dev/run-build.js';
@@ -94,15 +93,12 @@ export async function askApplication(
 /** Only this user can read the folder. */
 async function withTemporaryFolder<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const directory = await mkdtemp(join(tmpdir(), 'microcluster-plan-'));
-  const cleanup = spawn('/bin/sh', ['-c', CLEANUP, directory], {
-    detached: true,
-    stdio: ['pipe', 'ignore', 'ignore'],
-  });
+  const cleanup = startWatchdog(CLEANUP, directory);
   try {
     return await use(directory);
   } finally {
     await rm(directory, { recursive: true, force: true, maxRetries: 5 }).finally(() =>
-      cleanup.stdin.destroy(),
+      cleanup.destroy(),
     );
   }
 }

@@ -11,7 +11,6 @@ export interface Described extends Metadata {
 export interface ControlFields extends Described {
   readonly architecture: string;
   readonly depends: readonly string[];
-  readonly recommends?: readonly string[];
   readonly installedKiB: number;
 }
 
@@ -26,7 +25,7 @@ export function controlFile(fields: ControlFields): string {
     `Maintainer: ${fields.maintainer}`,
     `Installed-Size: ${fields.installedKiB}`,
     `Depends: ${fields.depends.join(', ')}`,
-    ...(fields.recommends === undefined ? [] : [`Recommends: ${fields.recommends.join(', ')}`]),
+    'Recommends: curl, keepalived',
     'Section: net',
     'Priority: optional',
     ...(homepage === undefined ? [] : [`Homepage: ${homepage}`]),

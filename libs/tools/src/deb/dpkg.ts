@@ -1,7 +1,9 @@
 /** Runs Debian's packaging programs. None of them needs root. */
 import { execFile, spawnSync, type ExecFileOptions } from 'node:child_process';
-import { open, stat } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import type { FileTree } from '../bundle/file-tree.js';
 import { ToolError } from '../tool-error.js';
@@ -90,13 +92,7 @@ function findsLibraries(binary: string): boolean {
 
 async function isElf(path: string): Promise<boolean> {
   if (!(await stat(path)).isFile()) return false;
-  const file = await open(path);
-  try {
-    const { buffer } = await file.read(Buffer.alloc(ELF_MAGIC.length));
-    return buffer.equals(ELF_MAGIC);
-  } finally {
-    await file.close();
-  }
+  return ELF_MAGIC.equals(await buffer(createReadStream(path, { end: ELF_MAGIC.length - 1 })));
 }
 
 async function run(

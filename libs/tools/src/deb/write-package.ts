@@ -67,16 +67,8 @@ export async function writePackage(
   const control = await root.folder('DEBIAN');
   const libraries = await libraryDependencies(workspace, root, name);
   const depends = ['adduser', ...libraries, ...settings.depends];
-  await control.write(
-    'control',
-    controlFile({
-      ...described,
-      architecture,
-      depends,
-      recommends: ['curl', 'keepalived'],
-      installedKiB,
-    }),
-  );
+  const fields = { ...described, architecture, depends, installedKiB };
+  await control.write('control', controlFile(fields));
   await control.write('conffiles', conffiles);
   await control.write('md5sums', md5sums);
   for (const [script, text] of Object.entries(maintainerScripts(name, system))) {

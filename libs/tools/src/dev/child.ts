@@ -35,7 +35,7 @@ export class Child {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', ...(onMessage ? (['ipc'] as const) : [])],
     });
-    this.watchdog = this.pid === undefined ? undefined : startWatchdog(this.pid);
+    this.watchdog = this.pid === undefined ? undefined : startWatchdog(WATCHDOG, String(this.pid));
     for (const input of [this.process.stdout, this.process.stderr]) {
       if (input) createInterface({ input }).on('line', onLine);
     }
@@ -78,8 +78,9 @@ export class Child {
   }
 }
 
-function startWatchdog(group: number): Writable {
-  return spawn('/bin/sh', ['-c', WATCHDOG, String(group)], {
+/** Starts a shell script that outlives this process. It gets `argument` as `$0`, and the result is its input. */
+export function startWatchdog(script: string, argument: string): Writable {
+  return spawn('/bin/sh', ['-c', script, argument], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   }).stdin;

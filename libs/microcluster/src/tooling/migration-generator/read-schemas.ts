@@ -112,22 +112,12 @@ function sharedTable(first: EntityMetadata, all: readonly EntityMetadata[]): Tab
   const keys = all.map((entity) =>
     entity.foreignKeys.map((it) => TableForeignKey.create(it, driver)),
   );
-  table.columns = union(
-    parts.map((it) => it.columns),
-    (it) => it.name,
-  );
-  table.indices = union(
-    parts.map((it) => it.indices),
-    (it) => it.name,
-  );
-  table.uniques = union(
-    parts.map((it) => it.uniques),
-    (it) => it.name,
-  );
-  table.checks = union(
-    parts.map((it) => it.checks),
-    (it) => it.name,
-  );
+  const byName = <T extends { name?: string }>(listOf: (part: Table) => T[]): T[] =>
+    union(parts.map(listOf), (it) => it.name);
+  table.columns = byName((it) => it.columns);
+  table.indices = byName((it) => it.indices);
+  table.uniques = byName((it) => it.uniques);
+  table.checks = byName((it) => it.checks);
   table.foreignKeys = union(keys, (it) => it.columnNames.join());
   return table;
 }
