@@ -1,8 +1,10 @@
 /** The catalog of the daemon's metrics: the single source of their names, help texts and documentation. */
 
+type MetricType = 'gauge' | 'counter' | 'histogram';
+
 /** One metric. */
-export interface MetricDefinition {
-  readonly type: 'gauge' | 'counter' | 'histogram';
+export interface MetricDefinition<Type extends MetricType = MetricType> {
+  readonly type: Type;
   readonly name: string;
   /** The help text, without a final period. */
   readonly help: string;
@@ -12,13 +14,13 @@ export interface MetricDefinition {
 }
 
 const define =
-  (type: MetricDefinition['type']) =>
+  <Type extends MetricType>(type: Type) =>
   (
     name: string,
     help: string,
     labels: readonly string[] = [],
     buckets?: readonly number[],
-  ): MetricDefinition => ({ type, name, help, labels, ...(buckets && { buckets }) });
+  ): MetricDefinition<Type> => ({ type, name, help, labels, ...(buckets && { buckets }) });
 
 const gauge = define('gauge');
 const counter = define('counter');

@@ -5,6 +5,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { SqlEngineStats } from '@microcluster/dqlite';
 import type { OptimisticStats } from '@microcluster/dqlite/internal';
 import type { BusTransport } from '../../cluster/bus/bus-transport.js';
+import { readDatabaseSize } from '../../database/engine/database-size.js';
 import type { DiskSpace } from '../../database/engine/decide-space.js';
 import type { DatabaseRuntime } from '../../database/engine/database-runtime.js';
 import { readSpace } from '../../database/engine/space-guard.js';
@@ -13,9 +14,6 @@ import type { LeadershipTracker } from './leadership-tracker.js';
 
 /** The timeout of each database query. A value that is not available in time is omitted. */
 const QUERY_TIMEOUT_MS = 1_000;
-/** The size according to SQLite's page count. */
-const DATABASE_SIZE =
-  'SELECT page_count * page_size AS size FROM pragma_page_count(), pragma_page_size()';
 
 /** A member's state at one moment. `undefined` means that a value is currently unknown. */
 export interface MemberSnapshot {
@@ -99,9 +97,10 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
   if (!runtime.isOpen) return undefined;
   const { opened } = runtime;
   const isOpen = daemon.databaseStatus().open;
-  const [leader, sizeBytes, diskBytes] = await Promise.all([
+  const options = { signal: timeLimit(QUERY_TIMEOUT_MS), internal: true };
+  const [leader, size, diskBytes] = await Promise.all([
     opened.leader(timeLimit(QUERY_TIMEOUT_MS)).catch(() => undefined),
-    isOpen ? readSize(opened).catch(() => undefined) : undefined,
+    isOpen ? readDatabaseSize(opened.sql, options).catch(() => undefined) : undefined,
     directorySize(sources.databasePath).catch(() => undefined),
   ]);
   watch.recordLeader(leader ?? '');
@@ -113,18 +112,9 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
     role: watch.members.get(identity.address),
     members: [...watch.members.values()],
     stats: opened.sql.stats,
-    sizeBytes,
+    sizeBytes: size?.total,
     diskBytes,
   };
-}
-
-async function readSize({ sql }: Pick<DatabaseRuntime, 'sql'>): Promise<number | undefined> {
-  const { rows } = await sql.run(DATABASE_SIZE, [], {
-    signal: timeLimit(QUERY_TIMEOUT_MS),
-    internal: true,
-  });
-  const size = rows[0]?.[0];
-  return typeof size === 'number' || typeof size === 'bigint' ? Number(size) : undefined;
 }
 
 async function directorySize(directory: string): Promise<number> {

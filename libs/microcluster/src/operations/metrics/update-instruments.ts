@@ -15,10 +15,10 @@ export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): vo
   to.databaseOpen.set(Number(snapshot.databaseOpen));
   to.isLeader.set(Number(database?.isLeader ?? false));
   to.hasLeader.set(Number(database?.hasLeader ?? false));
-  setCounter(to.leaderChanges, {}, snapshot.leaderChanges);
-  setCounter(to.optimisticAttempts, {}, optimistic?.attempts ?? 0);
-  setCounter(to.optimisticConflicts, {}, optimistic?.conflicts ?? 0);
-  setCounter(to.optimisticLocked, {}, optimistic?.locked ?? 0);
+  setCounter(to.leaderChanges, snapshot.leaderChanges);
+  setCounter(to.optimisticAttempts, optimistic?.attempts ?? 0);
+  setCounter(to.optimisticConflicts, optimistic?.conflicts ?? 0);
+  setCounter(to.optimisticLocked, optimistic?.locked ?? 0);
   if (snapshot.heartbeatAgeSeconds !== undefined) to.heartbeatAge.set(snapshot.heartbeatAgeSeconds);
   for (const { name: certificate, expires } of certificates) {
     to.certificateExpiry.set({ certificate }, expires.getTime() / 1000);
@@ -52,7 +52,7 @@ function updateBusInstruments(
   to.busMessages.reset();
   for (const event of ['sent', 'dropped', 'received'] as const)
     to.busMessages.inc({ event }, totals[event]);
-  setCounter(to.busGaps, {}, totals.gaps);
+  setCounter(to.busGaps, totals.gaps);
   to.busConnected.reset();
   for (const [member, state] of links)
     to.busConnected.set({ member }, Number(state === 'connected'));
@@ -66,7 +66,7 @@ function updateDatabaseInstruments(
   if (engine === 'dqlite') {
     to.engineInfo.set({ library: 'libdqlite', version: PINNED_ENGINE.version, pinned: 'true' }, 1);
   }
-  setCounter(to.stallRestarts, {}, database.stallRestarts);
+  setCounter(to.stallRestarts, database.stallRestarts);
   for (const role of ROLES) {
     to.role.set({ role }, Number(role === database.role));
     to.members.set({ role }, database.members.filter((other) => other === role).length);
@@ -75,9 +75,9 @@ function updateDatabaseInstruments(
   to.transactionRetries.reset();
   to.transactionRetries.inc({ cause: 'busy' }, stats.busy);
   to.transactionRetries.inc({ cause: 'leader' }, stats.retries - stats.busy);
-  setCounter(to.localReads, {}, stats.localReads ?? 0);
-  setCounter(to.localReadFallbacks, {}, stats.localReadFallbacks ?? 0);
-  setCounter(to.unknownOutcomes, {}, stats.unknownOutcomes);
+  setCounter(to.localReads, stats.localReads ?? 0);
+  setCounter(to.localReadFallbacks, stats.localReadFallbacks ?? 0);
+  setCounter(to.unknownOutcomes, stats.unknownOutcomes);
   to.poolSize.set(stats.poolSize);
   to.poolConnections.set({ state: 'idle' }, stats.idleConnections);
   to.poolConnections.set({ state: 'used' }, stats.usedConnections);
@@ -100,7 +100,7 @@ function clearInstruments(to: Instruments): void {
   }
 }
 
-function setCounter(counter: Counter, labels: Record<string, string>, value: number): void {
+function setCounter(counter: Counter, value: number): void {
   counter.reset();
-  counter.inc(labels, value);
+  counter.inc(value);
 }
