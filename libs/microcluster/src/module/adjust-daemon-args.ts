@@ -1,6 +1,6 @@
 /** Lets flags, a testing module or a migration dry run change the application's options before they are validated. */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { ValueProvider } from '@nestjs/common';
+import { OnDemandAsyncStorage } from '@microcluster/dqlite/internal';
 import type { Routes } from '../settings/network-routes.js';
 import type { DaemonArgs } from './daemon-args.js';
 
@@ -19,26 +19,18 @@ export type DaemonArgsAdjustment = (
 /** The injection token of the adjustment. `@microcluster/testing` overrides its provider. */
 export const DAEMON_ARGS_ADJUSTMENT = Symbol.for('@microcluster/nest:daemon-args-adjustment');
 
-const adjustments = new AsyncLocalStorage<DaemonArgsAdjustment>();
+const adjustments = new OnDemandAsyncStorage<DaemonArgsAdjustment>();
 
 /** Leaves the options unchanged, except within {@link withAdjustment}. */
 export const DEFAULT_ADJUSTMENT: ValueProvider<DaemonArgsAdjustment> = {
   provide: DAEMON_ARGS_ADJUSTMENT,
-  useValue: (args) => adjustments.getStore()?.(args) ?? args,
+  useValue: (args) => adjustments.get()?.(args) ?? args,
 };
 
-let activeCalls = 0;
-
 /** Applies `adjustment` to the options of every application that `work` creates. */
-export async function withAdjustment<T>(
+export function withAdjustment<T>(
   adjustment: DaemonArgsAdjustment,
   work: () => Promise<T>,
 ): Promise<T> {
-  activeCalls += 1;
-  try {
-    return await adjustments.run(adjustment, work);
-  } finally {
-    // Disable the storage, because before Node 24 it slows down every promise in the process.
-    if (--activeCalls === 0) adjustments.disable();
-  }
+  return adjustments.run(adjustment, work);
 }

@@ -175,40 +175,10 @@ function bareIpv6(text: string): readonly [string, string] | null {
 
 /** RFC 5952: lower case, no leading zeros, the first longest run of zero groups as `::`. */
 function canonicalIpv6(ip: string): string {
-  const groups = groupsOf(ip.toLowerCase());
-  if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff) {
-    const [high = 0, low = 0] = groups.slice(6);
-    return `::ffff:${high >> 8}.${high & 255}.${low >> 8}.${low & 255}`;
-  }
-  const run = longestZeroRun(groups);
-  const hex = groups.map((group) => group.toString(16));
-  if (run.length < 2) return hex.join(':');
-  return `${hex.slice(0, run.start).join(':')}::${hex.slice(run.start + run.length).join(':')}`;
-}
-
-/** The eight groups of a valid IPv6 address without zone. */
-function groupsOf(ip: string): number[] {
-  const dotted = /(\d+)\.(\d+)\.(\d+)\.(\d+)$/.exec(ip);
-  const pure =
-    dotted === null
-      ? ip
-      : ip.slice(0, dotted.index) +
-        `${((Number(dotted[1]) << 8) | Number(dotted[2])).toString(16)}:` +
-        ((Number(dotted[3]) << 8) | Number(dotted[4])).toString(16);
-  const [head = '', tail] = pure.split('::');
-  const parse = (part: string) => (part === '' ? [] : part.split(':').map((g) => parseInt(g, 16)));
-  const left = parse(head);
-  if (tail === undefined) return left;
-  const right = parse(tail);
-  return [...left, ...Array<number>(8 - left.length - right.length).fill(0), ...right];
-}
-
-function longestZeroRun(groups: readonly number[]): { start: number; length: number } {
-  let best = { start: 0, length: 0 };
-  let start = 0;
-  groups.forEach((group, index) => {
-    if (group !== 0) start = index + 1;
-    else if (index + 1 - start > best.length) best = { start, length: index + 1 - start };
-  });
-  return best;
+  const canonical = new URL(`http://[${ip}]`).hostname.slice(1, -1);
+  // A URL writes an IPv4-mapped address in hexadecimal, but the RFC and Go keep the dotted form.
+  const mapped = /^::ffff:(\w+):(\w+)$/.exec(canonical);
+  if (mapped === null) return canonical;
+  const [high = 0, low = 0] = mapped.slice(1).map((group) => parseInt(group, 16));
+  return `::ffff:${high >> 8}.${high & 255}.${low >> 8}.${low & 255}`;
 }

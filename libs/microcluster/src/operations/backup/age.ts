@@ -32,7 +32,8 @@ export function encryptionFor(recipients: readonly string[]): (bytes: Bytes) => 
     }
   }
   return async function* encrypt(bytes) {
-    yield* await encrypter.encrypt(webStream(bytes));
+    // Do not use `Readable.toWeb`, which buffers thousands of chunks on Node 20.
+    yield* await encrypter.encrypt(ReadableStream.from(bytes));
   };
 }
 
@@ -90,7 +91,7 @@ export async function* decrypt(bytes: Bytes, identities: Decrypter, source: stri
     }
   }
   try {
-    const plaintext = await identities.decrypt(webStream(input()));
+    const plaintext = await identities.decrypt(ReadableStream.from(input()));
     headerBudget = Infinity;
     yield* plaintext;
   } catch (error) {
@@ -118,19 +119,4 @@ export async function* withoutArmor(bytes: Bytes): Bytes {
     yield Buffer.from(rest.slice(0, whole), 'base64');
     rest = rest.slice(whole);
   }
-}
-
-/** Reads a chunk only when the consumer needs one. On Node 20, `Readable.toWeb` buffers thousands of chunks. */
-function webStream(bytes: Bytes): ReadableStream<Uint8Array> {
-  const iterator = bytes[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller) {
-      const { done, value } = await iterator.next();
-      if (done === true) controller.close();
-      else controller.enqueue(value);
-    },
-    async cancel() {
-      await iterator.return?.();
-    },
-  });
 }
