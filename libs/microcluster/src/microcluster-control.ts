@@ -61,6 +61,9 @@ const SHUTDOWN_TIMEOUT_MS = 120_000;
 /** Default lifetime of a join token. */
 const TOKEN_LIFETIME_MS = 3 * 60 * 60 * 1_000;
 
+const loadBackupClient = () => loadOnDemand(() => import('./operations/backup/backup-client.js'));
+const loadImportClient = () => loadOnDemand(() => import('./operations/import/import-client.js'));
+
 /**
  * What `Microcluster` and `RemoteMicrocluster` have in common. Accept this type in code that works with either.
  *
@@ -225,7 +228,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
   backUp(file: string, options: CallOptions = {}): Promise<BackupHeader> {
     const target = path.resolve(file);
     return this.withClient(async (client) => {
-      const { backUpTo } = await loadOnDemand(() => import('./operations/backup/backup-client.js'));
+      const { backUpTo } = await loadBackupClient();
       return backUpTo(this.offlineDirectory(), client, target, { timeoutMs: 0, ...options });
     });
   }
@@ -249,9 +252,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
    */
   restore(source: string, options: RestoreOptions = {}): Promise<RestoredBackup> {
     return this.withClient(async (client) => {
-      const { restoreFrom } = await loadOnDemand(
-        () => import('./operations/backup/backup-client.js'),
-      );
+      const { restoreFrom } = await loadBackupClient();
       return restoreFrom(client, source, options);
     });
   }
@@ -259,9 +260,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
   /** Returns where the daemon stores its scheduled backups. The result contains no credentials. */
   backupSettings(options: CallOptions = {}): Promise<DaemonBackupSettings> {
     return this.withClient(async (client) => {
-      const { readBackupSettings } = await loadOnDemand(
-        () => import('./operations/backup/backup-client.js'),
-      );
+      const { readBackupSettings } = await loadBackupClient();
       return readBackupSettings(client, options);
     });
   }
@@ -273,9 +272,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
    */
   importDatabase(file: string, options: ImportDatabaseOptions = {}): Promise<ImportedDatabase> {
     return this.withClient(async (client) => {
-      const { sendDatabase } = await loadOnDemand(
-        () => import('./operations/import/import-client.js'),
-      );
+      const { sendDatabase } = await loadImportClient();
       return sendDatabase(client, file, options);
     });
   }
@@ -290,7 +287,7 @@ export abstract class MicroclusterControl<TFix = unknown> {
     options: ImportSqlOptions = {},
   ): Promise<ImportedSql> {
     return this.withClient(async (client) => {
-      const { sendSql } = await loadOnDemand(() => import('./operations/import/import-client.js'));
+      const { sendSql } = await loadImportClient();
       return sendSql(client, script, options);
     });
   }

@@ -265,11 +265,9 @@ export class MicroclusterClient {
    * @param pair the new key pair. Without it, the member generates one.
    */
   async replaceOwnCertificate(pair?: types.WireKeyPair, options?: RequestOptions): Promise<void> {
-    if (pair === undefined) await this.request('POST', '/core/control/certificate', options);
-    else {
-      const path = '/core/control/certificate';
-      await this.#send('POST', path, 'keyPairSchema', pair, options);
-    }
+    const path = '/core/control/certificate';
+    if (pair === undefined) await this.request('POST', path, options);
+    else await this.#send('POST', path, 'keyPairSchema', pair, options);
   }
 
   /** `GET /core/1.0/daemon/servers` */
@@ -315,13 +313,7 @@ export class MicroclusterClient {
     config: types.DaemonConfigPatch,
     options?: RestartOptions,
   ): Promise<void> {
-    await this.#send(
-      'PUT',
-      '/core/1.0/daemon/config',
-      'daemonConfigPatchSchema',
-      config,
-      restarting(options),
-    );
+    await this.#configure('PUT', config, options);
   }
 
   /**
@@ -332,13 +324,7 @@ export class MicroclusterClient {
     config: types.DaemonConfigPatch,
     options?: RestartOptions,
   ): Promise<void> {
-    await this.#send(
-      'PATCH',
-      '/core/1.0/daemon/config',
-      'daemonConfigPatchSchema',
-      config,
-      restarting(options),
-    );
+    await this.#configure('PATCH', config, options);
   }
 
   /** `POST /core/control`: bootstraps or joins. Control socket only. */
@@ -464,6 +450,16 @@ export class MicroclusterClient {
     return this.#parse('sqlBatchSchema', reply, path);
   }
 
+  #configure(
+    method: HttpMethod,
+    config: types.DaemonConfigPatch,
+    { restart, ...options }: RestartOptions = {},
+  ): Promise<unknown> {
+    const query = { ...options.query, ...(restart === true && { restart: 'true' }) };
+    const path = '/core/1.0/daemon/config';
+    return this.#send(method, path, 'daemonConfigPatchSchema', config, { ...options, query });
+  }
+
   #exchange(method: HttpMethod, path: string, options: BodyOptions): Exchange {
     const request = { ...options, method, path, timeoutMs: options.timeoutMs ?? this.#timeoutMs };
     const closed = this.#closing.signal;
@@ -520,11 +516,6 @@ const HOOK_SCHEMAS = {
 
 function serverPath(name: string): string {
   return `/core/1.0/daemon/servers/${encodeURIComponent(name)}`;
-}
-
-function restarting({ restart, ...options }: RestartOptions = {}): RequestOptions {
-  if (restart !== true) return options;
-  return { ...options, query: { ...options.query, restart: 'true' } };
 }
 
 function forced<Options extends RequestOptions & { readonly force?: boolean }>({

@@ -24,8 +24,11 @@ export function hintFor(code: ProblemCode, values: TemplateValues = {}): string 
 
 /** The hint for a problem, capitalized to stand alone, as in the `repair` of a doctor finding. */
 export function repairFor(code: ProblemCode): string {
-  const hint = hintFor(code);
-  return hint.charAt(0).toUpperCase() + hint.slice(1);
+  return capitalize(hintFor(code));
+}
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** Formats a problem as `description; hint`. */

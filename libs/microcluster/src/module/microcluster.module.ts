@@ -13,12 +13,7 @@ import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/d
 import { parseFeature, type FeatureOptions } from '../settings/features.js';
 import { loadDaemonArgs } from '../settings/load-daemon-args.js';
 import { type ManagementOptions } from '../settings/management-settings.js';
-import {
-  OPTION_NAMES,
-  parseDaemonArgs,
-  type ParsedDaemonArgs,
-  DAEMON_ARGS,
-} from '../settings/parse-daemon-args.js';
+import { OPTION_NAMES, parseDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import {
   DAEMON_ARGS_ADJUSTMENT,
   DEFAULT_ADJUSTMENT,
@@ -153,47 +148,31 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
       `MicroclusterModule.forRootAsync would ignore the option ${misplaced}. Return it from the factory instead`,
     );
   }
-  const combine = async (
-    adjust: DaemonArgsAdjustment,
-    result: DynamicDaemonArgs,
-  ): Promise<ParsedDaemonArgs> => {
-    const dynamic = requireOptions(result, 'MicroclusterModule.forRootAsync()');
-    return loadDaemonArgs(
-      await adjust({
-        ...dynamic,
-        ...fixed,
-        servers: mergeServers(fixed.servers ?? {}, dynamic.servers ?? {}),
-      }),
-    );
+  const { providers, inject, create } = factoryOf(options);
+  const useFactory = async (adjust: DaemonArgsAdjustment, ...args: never[]) => {
+    const dynamic = requireOptions(await create(...args), 'MicroclusterModule.forRootAsync()');
+    const merged = mergeServers(fixed.servers ?? {}, dynamic.servers ?? {});
+    return loadDaemonArgs(await adjust({ ...dynamic, ...fixed, servers: merged }));
   };
-  const { useFactory, useClass, useExisting } = options;
-  if (useFactory !== undefined) {
-    return [
-      DEFAULT_ADJUSTMENT,
-      {
-        provide: DAEMON_ARGS,
-        inject: [DAEMON_ARGS_ADJUSTMENT, ...(options.inject ?? [])],
-        useFactory: async (adjust: DaemonArgsAdjustment, ...args: never[]) =>
-          combine(adjust, await useFactory(...args)),
-      },
-    ];
-  }
+  return [
+    DEFAULT_ADJUSTMENT,
+    ...providers,
+    { provide: DAEMON_ARGS, inject: [DAEMON_ARGS_ADJUSTMENT, ...inject], useFactory },
+  ];
+}
+
+/** Reduces `useClass` and `useExisting` to a factory function with its dependencies. */
+function factoryOf({ useFactory, inject, useClass, useExisting }: DaemonArgsAsync) {
+  if (useFactory !== undefined) return { providers: [], inject: inject ?? [], create: useFactory };
   const factory = useExisting ?? useClass;
   if (factory === undefined) {
     throw new ConfigurationError(
       'MicroclusterModule.forRootAsync requires useFactory, useClass or useExisting',
     );
   }
-  return [
-    DEFAULT_ADJUSTMENT,
-    ...(useClass === undefined ? [] : [useClass]),
-    {
-      provide: DAEMON_ARGS,
-      inject: [DAEMON_ARGS_ADJUSTMENT, factory],
-      useFactory: async (adjust: DaemonArgsAdjustment, instance: DaemonArgsFactory) =>
-        combine(adjust, await instance.createDaemonArgs()),
-    },
-  ];
+  const create: NonNullable<DaemonArgsAsync['useFactory']> = (instance: DaemonArgsFactory) =>
+    instance.createDaemonArgs();
+  return { providers: useClass === undefined ? [] : [useClass], inject: [factory], create };
 }
 
 /**

@@ -29,10 +29,7 @@ export const durationSchema = z
     z.bigint().refine(isDuration, { error: 'must fit 64 bits of nanoseconds' }),
     {
       decode: (nanoseconds) => BigInt(nanoseconds),
-      encode: (nanoseconds) => {
-        const number = Number(nanoseconds);
-        return Number.isSafeInteger(number) ? number : nanoseconds;
-      },
+      encode: toSafeNumber,
     },
   )
   .default(0n);
@@ -73,10 +70,7 @@ export const failureDomainSchema = z.codec(
   z.bigint().refine((domain) => domain < 2n ** 64n, { error: 'must fit 64 bits' }),
   {
     decode: (value) => BigInt(value),
-    encode: (domain) => {
-      const number = Number(domain);
-      return Number.isSafeInteger(number) ? number : domain;
-    },
+    encode: toSafeNumber,
   },
 );
 
@@ -140,4 +134,9 @@ function parseOrAddIssue<T>(
     context.issues.push({ code: 'custom', input, message: error.message });
     return undefined;
   }
+}
+
+/** Keeps a bigint only if a number cannot hold the value. */
+function toSafeNumber(value: bigint): number | bigint {
+  return Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }

@@ -113,18 +113,14 @@ export function allIgnoredSettings(
   virtualAddress?: string,
 ): IgnoredSetting[] {
   const { address, url, hostNames, trustedProxies = [] } = args.management;
-  const given =
-    server.isEnabled || address === 'off'
-      ? []
-      : [
-          ...(url === undefined ? [] : ['MICROCLUSTER_MANAGEMENT_URL or management.url']),
-          ...(hostNames.length === 0
-            ? []
-            : ['MICROCLUSTER_MANAGEMENT_HOST_NAMES or management.hostNames']),
-          ...(trustedProxies.length === 0
-            ? []
-            : ['MICROCLUSTER_MANAGEMENT_TRUSTED_PROXIES or management.trustedProxies']),
-        ];
+  const isSet = {
+    'MICROCLUSTER_MANAGEMENT_URL or management.url': url !== undefined,
+    'MICROCLUSTER_MANAGEMENT_HOST_NAMES or management.hostNames': hostNames.length > 0,
+    'MICROCLUSTER_MANAGEMENT_TRUSTED_PROXIES or management.trustedProxies':
+      trustedProxies.length > 0,
+  };
+  const names = Object.entries(isSet).flatMap(([name, isGiven]) => (isGiven ? name : []));
+  const given = server.isEnabled || address === 'off' ? [] : names;
   return [
     ...(args.ignoredSettings ?? []).filter(
       ({ problem }) => virtualAddress === undefined || !problem.startsWith(NO_VIRTUAL_ADDRESS),

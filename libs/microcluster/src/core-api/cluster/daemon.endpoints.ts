@@ -15,6 +15,8 @@ import {
   serversBodySchema,
 } from '../../protocol/schemas.js';
 
+const CONFIGURE = { scope: 'daemon', audit: 'daemon.configure', listeners: CLUSTER_LISTENERS };
+
 const RESTART = {
   restart:
     '`true` applies the failure domain before the response is sent. If the domain has changed, this restarts ' +
@@ -41,9 +43,7 @@ export class DaemonEndpoints {
   }
 
   @CoreRoute('PUT', '/core/1.0/daemon/servers', {
-    scope: 'daemon',
-    audit: 'daemon.configure',
-    listeners: CLUSTER_LISTENERS,
+    ...CONFIGURE,
     doc: {
       summary: 'Change the addresses of the additional servers',
       body: serverListenConfigsSchema,
@@ -99,9 +99,7 @@ export class DaemonEndpoints {
    * Replaces the whole configuration. Omitted keys revert to the application's options. Name and address cannot change.
    */
   @CoreRoute('PUT', '/core/1.0/daemon/config', {
-    scope: 'daemon',
-    audit: 'daemon.configure',
-    listeners: CLUSTER_LISTENERS,
+    ...CONFIGURE,
     doc: {
       summary: 'Replace the configuration of this member',
       body: daemonConfigPatchSchema,
@@ -118,9 +116,7 @@ export class DaemonEndpoints {
 
   /** Replaces only the keys in the request. As in Go, `servers` is one key, so the servers that it omits are closed. */
   @CoreRoute('PATCH', '/core/1.0/daemon/config', {
-    scope: 'daemon',
-    audit: 'daemon.configure',
-    listeners: CLUSTER_LISTENERS,
+    ...CONFIGURE,
     doc: {
       summary: 'Update part of the configuration of this member',
       body: daemonConfigPatchSchema,

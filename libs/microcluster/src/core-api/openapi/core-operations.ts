@@ -1,4 +1,5 @@
 /** Generates the OpenAPI operations of the Core API from its route declarations. */
+import { capitalize } from '../../errors/hints.js';
 import { MANAGEMENT_LISTENER } from '../../http/access/listener-names.js';
 import { BEARER_TOKEN } from '../../http/routing/require-scope.js';
 import type { CoreRouteDefinition } from '../../http/core-router/core-route.js';
@@ -55,7 +56,7 @@ function operationOf(
     }),
     responses: {
       200: success(route, names),
-      ...(body && { 400: { $ref: '#/components/responses/Error' } }),
+      ...(body && { 400: ERROR }),
       ...accessErrors(
         scope === undefined ? rule : { ...rule, allowUntrusted: scope === PUBLIC },
         listener,
@@ -97,8 +98,4 @@ function queryParameters(query: Readonly<Record<string, string>> = {}): object[]
     description,
     schema: { type: 'string' },
   }));
-}
-
-function capitalize(word: string): string {
-  return word.charAt(0).toUpperCase() + word.slice(1);
 }

@@ -1,5 +1,6 @@
 /** Names the Core API's objects in a document after their Zod schemas. */
 import type { z } from 'zod';
+import { capitalize } from '../../errors/hints.js';
 import { memberReportSchema } from '../../operations/doctor/report.js';
 import * as schemas from '../../protocol/schemas.js';
 import type { JsonSchema, SchemaNames, WireDirection } from './wire-schema.js';
@@ -24,6 +25,5 @@ export function schemaNames(): SchemaNames & { readonly components: Map<string, 
 
 /** Turns `clusterMemberSchema` into `ClusterMember`. */
 function objectName(constant: string): string {
-  const name = constant.replace(/Schema$/, '');
-  return name.charAt(0).toUpperCase() + name.slice(1);
+  return capitalize(constant.replace(/Schema$/, ''));
 }

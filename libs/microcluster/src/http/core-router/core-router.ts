@@ -228,10 +228,7 @@ export class CoreRouter {
   ): void {
     const report = describeError(error);
     if (report.isDefect) {
-      this.logger.error(
-        `${request.method ?? ''} ${target.path} failed: ${errorMessage(error)}`,
-        error instanceof Error ? error.stack : undefined,
-      );
+      this.logFailure(`${request.method ?? ''} ${target.path}`, error);
     }
     if (response.headersSent) response.destroy();
     else if (hidesDefects && report.isDefect)
@@ -249,12 +246,14 @@ export class CoreRouter {
       try {
         await action();
       } catch (error) {
-        this.logger.error(
-          `An action scheduled to run after the response failed: ${errorMessage(error)}`,
-          error instanceof Error ? error.stack : undefined,
-        );
+        this.logFailure('An action scheduled to run after the response', error);
       }
     }
+  }
+
+  private logFailure(what: string, error: unknown): void {
+    const stack = error instanceof Error ? error.stack : undefined;
+    this.logger.error(`${what} failed: ${errorMessage(error)}`, stack);
   }
 }
 

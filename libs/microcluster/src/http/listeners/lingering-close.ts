@@ -1,6 +1,5 @@
 /** Closes a connection so that a client that is still sending its body can read the response (RFC 9112, 9.6). */
 import type { IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { interceptClose } from '../../compat/node/http-server.js';
@@ -22,8 +21,9 @@ export function lingerOnClose(request: IncomingMessage): void {
     headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
   if (!hasBody) return;
   interceptClose(socket, (closeNow) => {
-    if (request.complete || socket.destroyed) closeNow();
-    else linger(request, socket);
+    if (request.complete || socket.destroyed) return closeNow();
+    discardInput(request, socket);
+    socket.end();
   });
 }
 
@@ -37,11 +37,6 @@ export function endLingering(socket: Duplex, rawResponse: string): void {
   socket.removeAllListeners('data');
   discardInput(socket, socket);
   socket.end(rawResponse);
-}
-
-function linger(request: IncomingMessage, socket: Socket): void {
-  discardInput(request, socket);
-  socket.end();
 }
 
 /** Discards the rest of `source`, up to the time and size limits, and then destroys `socket`. */

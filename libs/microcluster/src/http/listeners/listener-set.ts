@@ -9,6 +9,7 @@ import { Address, isSocketPath } from '../../protocol/address.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import type { TrustedConnections } from '../../state/trust/trusted-connections.js';
 import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
+import type { InheritedSockets } from './inherited-sockets.js';
 import type { ListenerAdapter } from './listener-adapter.js';
 import {
   isAccepting,
@@ -77,10 +78,7 @@ export interface ListenerSetOptions {
   /** Closes a member's connections when it is no longer trusted. */
   readonly trusted?: TrustedConnections;
   /** Listening sockets from socket activation. See `InheritedSockets`. */
-  readonly inherited?: {
-    has(matches: (address: string) => boolean): boolean;
-    descriptorFor(name: string, matches: (address: string) => boolean): number | undefined;
-  };
+  readonly inherited?: Pick<InheritedSockets, 'has' | 'descriptorFor'>;
 }
 
 /** Opens and closes listeners, all of which pass their requests to one adapter. */

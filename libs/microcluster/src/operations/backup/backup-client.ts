@@ -62,6 +62,8 @@ const PATH = '/core/control/backup';
 /** Large chunks reduce overhead, because each chunk passes through the event loops of two processes. */
 const CHUNK_BYTES = 1024 * 1024;
 
+const loadSchemas = () => loadOnDemand(() => import('../../protocol/backup-status.js'));
+
 /**
  * Writes a backup to `file`.
  *
@@ -126,9 +128,7 @@ export async function readBackupSettings(
   client: MicroclusterClient,
   options: RequestOptions,
 ): Promise<DaemonBackupSettings> {
-  const { BACKUP_SETTINGS_PATH, backupSettingsSchema } = await loadOnDemand(
-    () => import('../../protocol/backup-status.js'),
-  );
+  const { BACKUP_SETTINGS_PATH, backupSettingsSchema } = await loadSchemas();
   return backupSettingsSchema.parse(await client.request('GET', BACKUP_SETTINGS_PATH, options));
 }
 
@@ -137,9 +137,7 @@ async function requestPreview(
   file: string,
   options: RequestOptions,
 ): Promise<RestorePreview> {
-  const { RESTORE_PREVIEW_PATH, restorePreviewSchema } = await loadOnDemand(
-    () => import('../../protocol/backup-status.js'),
-  );
+  const { RESTORE_PREVIEW_PATH, restorePreviewSchema } = await loadSchemas();
   const body = createReadStream(file, { highWaterMark: CHUNK_BYTES });
   try {
     const response = await client.request('POST', RESTORE_PREVIEW_PATH, { ...options, body });
@@ -158,9 +156,7 @@ async function sendBackup(
   options: RequestOptions,
 ): Promise<RestoredBackup> {
   const { headerSchema } = await loadOnDemand(() => import('./backup-format.js'));
-  const { restoreReplySchema } = await loadOnDemand(
-    () => import('../../protocol/backup-status.js'),
-  );
+  const { restoreReplySchema } = await loadSchemas();
   const outcome = restoreReplySchema.extend(headerSchema.shape).parse(
     await client.request('POST', '/core/control/restore', {
       ...options,

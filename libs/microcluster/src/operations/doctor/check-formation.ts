@@ -1,4 +1,5 @@
 /** Reports whom the local machine waits for during formation, and what it has found when it contacted the founders. */
+import { capitalize } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 
@@ -8,9 +9,6 @@ export function checkFormation({ formation = [], self }: Facts): Finding[] {
     check: 'formation',
     member: self?.name ?? '',
     problem,
-    repair:
-      repair === ''
-        ? "If this persists, read the daemon's log"
-        : repair.charAt(0).toUpperCase() + repair.slice(1),
+    repair: repair === '' ? "If this persists, read the daemon's log" : capitalize(repair),
   }));
 }

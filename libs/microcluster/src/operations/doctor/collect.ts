@@ -62,7 +62,8 @@ export async function collectFacts(
   daemon: LocalDaemon,
   options: CollectOptions = {},
 ): Promise<Facts> {
-  const call = { timeoutMs: requestTimeoutOf(options), ...signalOf(options) };
+  const { signal } = options;
+  const call = { timeoutMs: requestTimeoutOf(options), ...(signal && { signal }) };
   options.onProgress?.('Querying the local daemon');
   const [files, access] = await Promise.all([readFileFacts(daemon), readAccess(daemon.stateDir)]);
   const local = daemon.localClient();
@@ -72,7 +73,7 @@ export async function collectFacts(
   const isCurrent = facts.table !== undefined && facts.isTableStale !== true;
   const table = isCurrent ? undefined : await tableFromPeers(facts, access, call);
   // Throw after an abort, because aborted requests would look like unreachable members.
-  options.signal?.throwIfAborted();
+  signal?.throwIfAborted();
   const isOpen = reportersOf(facts).some(
     ({ name, report }) => name === facts.self?.name && report.database_open,
   );
@@ -303,8 +304,4 @@ export function requestTimeoutOf(options: CollectOptions): number {
   if ('questionMs' in options)
     throw new TypeError('Rename the option questionMs to requestTimeoutMs');
   return options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-}
-
-function signalOf({ signal }: CollectOptions): { readonly signal?: AbortSignal } {
-  return signal === undefined ? {} : { signal };
 }

@@ -59,7 +59,7 @@ export async function askMember(
 export async function fetchReport(
   client: MicroclusterClient,
   options: RequestOptions,
-): Promise<MemberResponse> {
+): Promise<Extract<MemberResponse, { kind: 'report' }>> {
   const began = performance.now();
   const body = await client.request('GET', REPORT_PATH, options);
   const tookMs = performance.now() - began;

@@ -130,9 +130,7 @@ function releaseOf(member: Versioned): Release {
  * The failure record has only schema versions, so take the extension count from another member with the same versions.
  */
 function extensionsAt(facts: Facts, versions: Omit<Release, 'extensions'>): number {
-  const reports = facts.members.flatMap(({ response }) =>
-    response.kind === 'report' ? [response.report] : [],
-  );
+  const reports = reportersOf(facts).map(({ report }) => report);
   const same = [...reports, ...(facts.table ?? [])]
     .map(releaseOf)
     .find(

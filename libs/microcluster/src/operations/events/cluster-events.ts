@@ -84,7 +84,7 @@ export class ClusterEvents {
   /** Like {@link stream}, but only for the given event types. */
   of<Type extends ClusterEventType>(...types: readonly Type[]): Observable<ClusterEventOf<Type>> {
     return this.stream.pipe(
-      filter((event): event is ClusterEventOf<Type> => isOneOf(types, event)),
+      filter((event): event is ClusterEventOf<Type> => types.some((type) => type === event.type)),
     );
   }
 
@@ -139,11 +139,4 @@ function receivedEvent(payload: unknown, member: string): EventDraft {
   const type = OWN_TYPES.get(`${feature} ${name}`);
   const own = type && announcementSchema.safeParse({ ...data, type, message }).data;
   return { ...(own ?? { ...published, type: 'feature' }), time: currentDate(), member };
-}
-
-function isOneOf<Type extends ClusterEventType>(
-  types: readonly Type[],
-  event: ClusterEvent,
-): event is ClusterEventOf<Type> {
-  return types.some((type) => type === event.type);
 }

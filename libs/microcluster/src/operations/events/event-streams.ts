@@ -7,12 +7,14 @@ import { streamedEventSchema, type StreamedEvent } from '../../protocol/cluster-
 import { encodeBody } from '../../protocol/parse-body.js';
 import type { EventLog, StreamItem } from './event-log.js';
 
-/** The maximum number of concurrent streams. */
-const MAX_STREAMS = 256;
-/** The keep-alive interval of an idle stream. */
-export const KEEP_ALIVE_MS = 15_000;
-/** A client that reads nothing for this long is disconnected. */
-const STALL_TIMEOUT_MS = 30_000;
+const LIMITS = {
+  /** The maximum number of concurrent streams. */
+  maxStreams: 256,
+  /** The keep-alive interval of an idle stream. */
+  keepAliveMs: 15_000,
+  /** A client that reads nothing for this long is disconnected. */
+  stallTimeoutMs: 30_000,
+};
 
 /** The connection to one client. */
 export interface EventSink {
@@ -30,11 +32,7 @@ export function serializeEvent(event: StreamedEvent): string {
 }
 
 /** Overrides for tests. */
-export interface EventStreamLimits {
-  readonly maxStreams?: number;
-  readonly keepAliveMs?: number;
-  readonly stallTimeoutMs?: number;
-}
+export type EventStreamLimits = Partial<typeof LIMITS>;
 
 /** Streams events from the log to each client at that client's pace. */
 export class EventStreams {
@@ -47,12 +45,7 @@ export class EventStreams {
     /** Aborts when the daemon starts to shut down, so that streams end before any listener closes. */
     private readonly stopping?: AbortSignal,
   ) {
-    this.limits = {
-      maxStreams: MAX_STREAMS,
-      keepAliveMs: KEEP_ALIVE_MS,
-      stallTimeoutMs: STALL_TIMEOUT_MS,
-      ...limits,
-    };
+    this.limits = { ...LIMITS, ...limits };
   }
 
   /** @throws MicroclusterError `TOO_MANY_EVENT_STREAMS` if the stream limit is reached */

@@ -32,12 +32,8 @@ export class ObserverTriggers
   }
 
   @OnNewMember()
-  memberJoined(): void {
-    this.observer.poll();
-  }
-
   @OnPostRemove()
-  memberLeft(): void {
+  membersChanged(): void {
     this.observer.poll();
   }
 }

@@ -12,9 +12,7 @@ import {
 } from '../doctor/collect.js';
 import { diagnose } from '../doctor/diagnose.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
-import { REPORT_PATH } from '../../protocol/report-path.js';
-import { memberReportSchema } from '../doctor/report.js';
-import { parseValue } from '../../protocol/parse-body.js';
+import { fetchReport } from '../doctor/survey-steps.js';
 import { allowedFacts, allowedMember, allowedReport } from './allowlist.js';
 import { ArchiveContents } from './archive-contents.js';
 import { collectMember, type Call } from './collect-member.js';
@@ -119,11 +117,7 @@ async function collectUninitialized(
     folder,
     contents,
     async (client) => {
-      const report = parseValue(
-        memberReportSchema,
-        await client.request('GET', REPORT_PATH, call),
-        'report',
-      );
+      const { report } = await fetchReport(client, call);
       contents.addJson(`${folder}/report.json`, allowedReport(report));
       await collectMember(client, folder, contents, call);
     },
