@@ -46,7 +46,6 @@ export {
   type Consistency,
   isRetryable,
   type StreamedRow,
-  type SequenceResult,
   type SqlBatchStatement,
   type SqlStatement,
   type StepResult,

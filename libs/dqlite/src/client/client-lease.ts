@@ -11,12 +11,7 @@ import {
   type BatchMode,
   batchOf,
   mainStatement,
-  type Sequence,
-  sequenceOf,
-  sequenceResult,
-  type SequenceResult,
   type SqlBatchStatement,
-  type SqlStatement,
   type StepResult,
 } from './connection/sequence.js';
 import type { SqlSession } from './connection/sql-session.js';
@@ -197,28 +192,13 @@ export class ClientLease {
     return result;
   }
 
-  /**
-   * Runs a write and the statements that follow it, with no other statement between them. If one of them fails, none has
-   * an effect, with one exception: inside an open transaction, a failed read does not undo a single write.
-   */
-  async sequence(
-    write: SqlStatement,
-    following: readonly SqlStatement[],
-    options?: StatementOptions,
-  ): Promise<SequenceResult> {
-    return sequenceResult(await this.#sequence(sequenceOf(write, following), options));
-  }
-
   /** Like `DqliteClient.batch()`. Inside a transaction, a failure undoes only the batch. */
   async batch(
     statements: readonly SqlBatchStatement[],
     options?: StatementOptions & BatchMode,
   ): Promise<readonly StepResult[]> {
     const steps = batchOf(statements, options);
-    return steps === undefined ? [] : this.#sequence(steps, options);
-  }
-
-  #sequence(steps: Sequence, options?: StatementOptions): Promise<StepResult[]> {
+    if (steps === undefined) return [];
     const deadline = this.#deadline(options);
     return this.#runAnywhere(mainStatement(steps), deadline, options, (session) =>
       session.sequence(steps, deadline),

@@ -21,12 +21,8 @@ import {
   mainStatement,
   needsSavepoint,
   type Sequence,
-  sequenceResult,
   type SqlBatchStatement,
   type StepResult,
-  sequenceOf,
-  type SequenceResult,
-  type SqlStatement,
 } from './connection/sequence.js';
 import type { ExecResult } from './connection/statement-runner.js';
 import { Deadline, DEFAULT_DEADLINE_MS, type WaitOptions } from './deadline.js';
@@ -202,27 +198,13 @@ export class DqliteClient {
     });
   }
 
-  /**
-   * Runs a write and the statements that follow it in one transaction. If one of them fails, none has an effect.
-   */
-  async sequence(
-    write: SqlStatement,
-    following: readonly SqlStatement[],
-    options?: StatementOptions,
-  ): Promise<SequenceResult> {
-    return sequenceResult(await this.#sequence(sequenceOf(write, following), options));
-  }
-
   /** Runs reads and writes in one transaction, without a round trip between them, and returns each result. */
   async batch(
     statements: readonly SqlBatchStatement[],
     options?: StatementOptions & BatchMode,
   ): Promise<readonly StepResult[]> {
     const steps = batchOf(statements, options);
-    return steps === undefined ? [] : this.#sequence(steps, options);
-  }
-
-  #sequence(steps: Sequence, options?: StatementOptions): Promise<readonly StepResult[]> {
+    if (steps === undefined) return [];
     const statement = mainStatement(steps);
     const deadline = this.#deadline(options);
     if (this.#usesGroupCommit && (GroupCommit.accepts(statement) || needsSavepoint(steps))) {

@@ -20,12 +20,7 @@ export { LeaderConnector } from './leader/leader-connector.js';
 export type { Consistency } from './leader/read-barrier.js';
 export { isRetryable } from './leader/retry.js';
 export type { StreamedRow } from './connection/row-buffer.js';
-export type {
-  SequenceResult,
-  SqlBatchStatement,
-  SqlStatement,
-  StepResult,
-} from './connection/sequence.js';
+export type { SqlBatchStatement, SqlStatement, StepResult } from './connection/sequence.js';
 export { splitStatements, type StatementText } from './sql/split-statements.js';
 export type { ExecResult } from './connection/statement-runner.js';
 export { tokens as sqlTokens, type Token as SqlToken } from './sql/sql-tokens.js';

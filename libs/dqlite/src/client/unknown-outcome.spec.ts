@@ -14,7 +14,7 @@ type Write = (client: DqliteClient, key: string, options: Options) => Promise<un
 
 const WRITES: Readonly<Record<string, Write>> = {
   'a sequence': (client, key, options) =>
-    client.sequence({ sql: INSERT, parameters: [key] }, [READ], options),
+    client.batch([{ sql: INSERT, parameters: [key] }, READ], { ...options, asOneWrite: true }),
   'a transaction': (client, key, options) =>
     client.transaction((lease) => lease.exec(INSERT, [key]), options),
   'a transaction of TypeORM': async (client, key, options) => {

@@ -206,8 +206,10 @@ describe('writes followed by a read', () => {
     value: SqlParameter,
   ): Promise<unknown[]> => {
     const write = { sql: INSERT, parameters: [key, 'v'] };
-    const { following } = await client.sequence(write, [{ sql, parameters: [value] }]);
-    return following[0]?.rows.flat() ?? [];
+    const [, read] = await client.batch([write, { sql, parameters: [value] }], {
+      asOneWrite: true,
+    });
+    return read?.rows.flat() ?? [];
   };
 
   it('share transactions, and each read sees its own write and no later one', async () => {
@@ -389,10 +391,10 @@ describe('when a COMMIT is interrupted', () => {
     async (loss) => {
       const write = { sql: 'INSERT INTO t (v) VALUES (?)', parameters: ['v'] };
       const read = { sql: "SELECT count(v) FROM t WHERE v = 'v'", parameters: [] };
-      const send = () => client.sequence(write, [read], { resolveOutcome: true });
+      const send = () => client.batch([write, read], { asOneWrite: true, resolveOutcome: true });
       for (const total of [1, 4]) {
         const lost = link.lose(loss);
-        expect(await send()).toMatchObject({ rowsAffected: 1, following: [{ rows: [[total]] }] });
+        expect(await send()).toMatchObject([{ rowsAffected: 1 }, { rows: [[total]] }]);
         await lost;
         await send();
         await send();

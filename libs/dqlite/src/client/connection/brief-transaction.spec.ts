@@ -46,8 +46,9 @@ beforeEach(async () => {
 });
 
 async function insert(key: number): Promise<unknown> {
-  const { following } = await client.sequence({ sql: INSERT, parameters: [key] }, [READ]);
-  return following[0]?.rows[0]?.[0];
+  const write = { sql: INSERT, parameters: [key] };
+  const [, read] = await client.batch([write, READ], { asOneWrite: true });
+  return read?.rows[0]?.[0];
 }
 
 const keys = async (): Promise<unknown[]> =>
@@ -73,7 +74,7 @@ describe('a brief transaction on a lease', () => {
         }
         return 'send';
       };
-      await lease.sequence(write, [READ]);
+      await lease.batch([write, READ], { asOneWrite: true });
       await concurrent;
 
       expect(inTransaction).toBe(false);
@@ -91,7 +92,7 @@ describe('a brief transaction on a lease', () => {
         if (sent.length === 2) queueMicrotask(() => cancel.abort());
         return 'send';
       };
-      const aborted = lease.sequence(write, [READ], { signal: cancel.signal });
+      const aborted = lease.batch([write, READ], { asOneWrite: true, signal: cancel.signal });
       await expect(aborted).rejects.toMatchObject({ code: 'ABORTED', outcome: 'not-executed' });
 
       await lease.exec(INSERT, [2]);
@@ -104,7 +105,7 @@ describe('a brief transaction on a lease', () => {
   it('is retried after a disconnect', async () => {
     const lease = await client.acquire();
     disconnectAt(1);
-    await lease.sequence(write, [READ]).finally(() => lease.release());
+    await lease.batch([write, READ], { asOneWrite: true }).finally(() => lease.release());
 
     expect(await keys()).toEqual([1]);
   });

@@ -49,15 +49,10 @@ export interface Step {
 /** The result of one statement. `lastInsertId` is 0 if the statement returns rows. */
 export interface StepResult extends ExecResult, QueryResult {}
 
-/** The result of the first statement, with those of the others in order. */
-export interface SequenceResult extends StepResult {
-  readonly following: readonly StepResult[];
-}
-
 export type Sequence = readonly [Step, ...Step[]];
 
 /** @throws DqliteError `STATEMENT_REFUSED` unless `first` is a write and the others are reads or writes */
-export function sequenceOf(first: SqlStatement, following: readonly SqlStatement[]): Sequence {
+function sequenceOf(first: SqlStatement, following: readonly SqlStatement[]): Sequence {
   const steps: Sequence = [stepOf(first), ...following.map(stepOf)];
   const rejected = steps.find(
     ({ statement: { kind } }, at) => kind !== 'write' && (kind !== 'read' || at === 0),
@@ -181,33 +176,7 @@ export function checkRowCount(
   return atStatement(new DqliteError('UNEXPECTED_ROW_COUNT', { index, expected, actual }), index);
 }
 
-/** Runs the steps one by one, and stops at the first error or missed expectation. */
-export async function runSteps<T extends ExecResult & { readonly rows: Rows }>(
-  steps: Sequence,
-  run: (step: Step) => Promise<T>,
-): Promise<T[]> {
-  const counter = new RowCounter();
-  const results: T[] = [];
-  for (const step of steps) {
-    const result = await run(step).catch((error: unknown) => {
-      throw atStatement(error, step.index);
-    });
-    const missed = counter.check(step, result);
-    if (missed !== undefined) throw missed;
-    results.push(result);
-  }
-  return results;
-}
-
 export const EMPTY_RESULT: StepResult = { columns: [], rows: [], lastInsertId: 0, rowsAffected: 0 };
-
-/** The first result, with the others in `following`. */
-export function sequenceResult<T extends object>([first, ...following]: readonly T[]): (
-  | T
-  | StepResult
-) & { readonly following: readonly T[] } {
-  return { ...(first ?? EMPTY_RESULT), following };
-}
 
 /** The statement that decides which locks the sequence needs: its first write, if it has one. */
 export function mainStatement(steps: Sequence): Statement {
@@ -219,36 +188,4 @@ export function needsSavepoint(steps: readonly Step[]): boolean {
   return steps.some(
     ({ statement, index }, at) => statement.writes && (at > 0 || index !== undefined),
   );
-}
-
-const SAVEPOINT = 'SAVEPOINT microcluster_sequence';
-const RELEASE = 'RELEASE microcluster_sequence';
-const UNDO = 'ROLLBACK TO microcluster_sequence';
-
-/** The operations that {@link inSavepoint} needs from the connection. */
-export interface SavepointHost {
-  /** Runs a statement under the caller's deadline and signal. */
-  run(sql: string): Promise<unknown>;
-  /** Runs a statement after an error, when the caller's deadline may have expired. */
-  cleanUp(sql: string): Promise<unknown>;
-  /** Called if the writes could not be undone. The transaction must not commit afterwards. */
-  abandon(error: unknown): void | Promise<void>;
-}
-
-/** Calls `work` in a savepoint, and undoes its writes if it fails. */
-export async function inSavepoint<T>(host: SavepointHost, work: () => Promise<T>): Promise<T> {
-  await host.run(SAVEPOINT);
-  try {
-    const result = await work();
-    await host.run(RELEASE);
-    return result;
-  } catch (error) {
-    try {
-      await host.cleanUp(UNDO);
-      await host.cleanUp(RELEASE);
-    } catch (failure) {
-      await host.abandon(failure);
-    }
-    throw error;
-  }
 }

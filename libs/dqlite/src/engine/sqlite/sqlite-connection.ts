@@ -3,11 +3,11 @@
  * lock during writes.
  */
 import {
+  atStatement,
   batchOf,
-  inSavepoint,
   mainStatement,
   needsSavepoint,
-  runSteps,
+  RowCounter,
   type Sequence,
   type SqlBatchStatement,
 } from '../../client/connection/sequence.js';
@@ -46,6 +46,9 @@ const BEGIN = new BoundStatement('BEGIN');
 const BEGIN_IMMEDIATE = new BoundStatement('BEGIN IMMEDIATE');
 const COMMIT = new BoundStatement('COMMIT');
 const ROLLBACK = new BoundStatement('ROLLBACK');
+const SAVEPOINT = new BoundStatement('SAVEPOINT microcluster_sequence');
+const RELEASE = new BoundStatement('RELEASE microcluster_sequence');
+const UNDO = new BoundStatement('ROLLBACK TO microcluster_sequence');
 const NO_RESULT: SqlResult = { columns: [], rows: [], rowsAffected: 0, lastInsertId: 0 };
 /**
  * A rollback waits for the statements queued before it, which each have a timeout. This exceeds the longest timeout
@@ -237,22 +240,32 @@ export class SqliteConnection implements SqlConnection {
   }
 
   /** Outside a transaction, the savepoint is the transaction. */
-  private runSequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult[]> {
-    const { handle } = this.lease;
+  private async runSequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult[]> {
     const deadline = this.deadlineOf(options);
-    const run = (sql: string, parameters: readonly SqlParameter[] = []): Promise<SqlResult> =>
-      handle.run(new BoundStatement(sql, parameters), withRemainingTime(deadline, options));
-    const work = (): Promise<SqlResult[]> =>
-      runSteps(steps, ({ statement, parameters }) => run(statement.sql, parameters));
-    if (this.state === 'open' && !needsSavepoint(steps)) return work();
-    const abandon = async (): Promise<void> => {
+    const run = (statement: BoundStatement): Promise<SqlResult> =>
+      this.lease.handle.run(statement, withRemainingTime(deadline, options));
+    if (this.state === 'open' && !needsSavepoint(steps)) return runSteps(steps, run);
+    await run(SAVEPOINT);
+    try {
+      const results = await runSteps(steps, run);
+      await run(RELEASE);
+      return results;
+    } catch (error) {
+      await this.undoSequence();
+      throw error;
+    }
+  }
+
+  /** Ignores the caller's deadline, which may have expired. If the writes cannot be undone, the transaction must not commit. */
+  private async undoSequence(): Promise<void> {
+    const { handle } = this.lease;
+    try {
+      await handle.run(UNDO);
+      await handle.run(RELEASE);
+    } catch {
       if (this.state === 'open') this.state = 'ended';
       else await handle.run(ROLLBACK).catch((error: unknown) => this.noteFailedRollback(error));
-    };
-    return inSavepoint(
-      { run, cleanUp: (sql) => handle.run(new BoundStatement(sql)), abandon },
-      work,
-    );
+    }
   }
 
   /** @returns whether the transaction may still be open, in which case the connection is not reused */
@@ -350,6 +363,25 @@ export class SqliteConnection implements SqlConnection {
     if (this.released) throw new DqliteError('CLOSED', { what: 'The connection' });
     if (this.state === 'ended') throw transactionEnded();
   }
+}
+
+/** Runs the steps one by one, and stops at the first error or missed expectation. */
+async function runSteps(
+  steps: Sequence,
+  run: (statement: BoundStatement) => Promise<SqlResult>,
+): Promise<SqlResult[]> {
+  const counter = new RowCounter();
+  const results: SqlResult[] = [];
+  for (const step of steps) {
+    const statement = new BoundStatement(step.statement.sql, step.parameters);
+    const result = await run(statement).catch((error: unknown) => {
+      throw atStatement(error, step.index);
+    });
+    const missed = counter.check(step, result);
+    if (missed !== undefined) throw missed;
+    results.push(result);
+  }
+  return results;
 }
 
 /** The options of a call, with the remaining time as their timeout. */
