@@ -8,15 +8,49 @@ import type {
   SqlConnection,
   SqlEngine,
   SqlEngineStats,
+  SqlExecutor,
   SqlResult,
   SqlRow,
   TransactionMode,
 } from './engine.js';
 
-/** Passes every call on to `inner`. */
-export class ForwardingEngine implements SqlEngine {
-  constructor(protected readonly inner: SqlEngine) {}
+/** The statement of `run()`, or those of `batch()`. */
+export type Statements = readonly Pick<SqlBatchStatement, 'sql' | 'isContinuation'>[];
 
+abstract class ForwardingExecutor<Inner extends SqlExecutor> implements SqlExecutor {
+  constructor(protected readonly inner: Inner) {}
+
+  run(
+    sql: string,
+    parameters?: readonly SqlParameter[],
+    options?: SqlCallOptions,
+  ): Promise<SqlResult> {
+    return this.intercept([{ sql }], () => this.inner.run(sql, parameters, options));
+  }
+
+  batch(
+    statements: readonly SqlBatchStatement[],
+    options?: SqlBatchOptions,
+  ): Promise<readonly SqlResult[]> {
+    return this.intercept(statements, () => this.inner.batch(statements, options));
+  }
+
+  stream(
+    sql: string,
+    parameters?: readonly SqlParameter[],
+    options?: SqlCallOptions,
+  ): AsyncIterable<SqlRow> {
+    return this.inner.stream(sql, parameters, options);
+  }
+
+  /** Override it to treat `run()` and `batch()` alike. @param send passes the call on to `inner` */
+  protected intercept<T>(_statements: Statements, send: () => Promise<T>): Promise<T> {
+    return send();
+  }
+}
+
+/** Passes every call on to `inner`. */
+export class ForwardingEngine extends ForwardingExecutor<SqlEngine> implements SqlEngine {
   get name(): SqlEngine['name'] {
     return this.inner.name;
   }
@@ -37,29 +71,6 @@ export class ForwardingEngine implements SqlEngine {
     return this.inner.open(options);
   }
 
-  run(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): Promise<SqlResult> {
-    return this.inner.run(sql, parameters, options);
-  }
-
-  batch(
-    statements: readonly SqlBatchStatement[],
-    options?: SqlBatchOptions,
-  ): Promise<readonly SqlResult[]> {
-    return this.inner.batch(statements, options);
-  }
-
-  stream(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): AsyncIterable<SqlRow> {
-    return this.inner.stream(sql, parameters, options);
-  }
-
   acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
     return this.inner.acquire(options);
   }
@@ -70,34 +81,12 @@ export class ForwardingEngine implements SqlEngine {
 }
 
 /** Passes every call on to `inner`. */
-export class ForwardingConnection implements SqlConnection {
-  constructor(protected readonly inner: SqlConnection) {}
-
+export class ForwardingConnection
+  extends ForwardingExecutor<SqlConnection>
+  implements SqlConnection
+{
   get inTransaction(): boolean {
     return this.inner.inTransaction;
-  }
-
-  run(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): Promise<SqlResult> {
-    return this.inner.run(sql, parameters, options);
-  }
-
-  batch(
-    statements: readonly SqlBatchStatement[],
-    options?: SqlBatchOptions,
-  ): Promise<readonly SqlResult[]> {
-    return this.inner.batch(statements, options);
-  }
-
-  stream(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): AsyncIterable<SqlRow> {
-    return this.inner.stream(sql, parameters, options);
   }
 
   begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {

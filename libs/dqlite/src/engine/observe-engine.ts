@@ -1,21 +1,18 @@
 /**
  * An engine wrapper that reports the duration of transactions, for metrics. It does not depend on a metrics library.
  */
-import type { SqlBatchStatement } from '../client/index.js';
 import { classify } from '../client/sql/statement.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
 import type {
   SqlAcquireOptions,
-  SqlBatchOptions,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
-  SqlResult,
   SqlRow,
   TransactionMode,
 } from './engine.js';
-import { ForwardingConnection, ForwardingEngine } from './forwarding-engine.js';
+import { ForwardingConnection, ForwardingEngine, type Statements } from './forwarding-engine.js';
 
 /** A finished transaction. */
 export interface ObservedTransaction {
@@ -48,19 +45,8 @@ class ObservedEngine extends ForwardingEngine {
     super(inner);
   }
 
-  override run(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): Promise<SqlResult> {
-    return timed(this.observe, writes({ sql }), super.run(sql, parameters, options));
-  }
-
-  override batch(
-    statements: readonly SqlBatchStatement[],
-    options?: SqlBatchOptions,
-  ): Promise<readonly SqlResult[]> {
-    return timed(this.observe, statements.some(writes), super.batch(statements, options));
+  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
+    return timed(this.observe, statements.some(writes), send());
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -83,19 +69,12 @@ class ObservedConnection extends ForwardingConnection {
     super(inner);
   }
 
-  override run(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): Promise<SqlResult> {
-    return this.observed(writes({ sql }), () => super.run(sql, parameters, options));
-  }
-
-  override batch(
-    statements: readonly SqlBatchStatement[],
-    options?: SqlBatchOptions,
-  ): Promise<readonly SqlResult[]> {
-    return this.observed(statements.some(writes), () => super.batch(statements, options));
+  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
+    const isWrite = statements.some(writes);
+    this.requestedAt = undefined;
+    if (!this.inTransaction) return timed(this.observe, isWrite, send());
+    this.hasWritten ||= isWrite;
+    return send();
   }
 
   override stream(
@@ -145,13 +124,6 @@ class ObservedConnection extends ForwardingConnection {
     } finally {
       this.end('rolled-back');
     }
-  }
-
-  private observed<T>(isWrite: boolean, call: () => Promise<T>): Promise<T> {
-    this.requestedAt = undefined;
-    if (!this.inTransaction) return timed(this.observe, isWrite, call());
-    this.hasWritten ||= isWrite;
-    return call();
   }
 
   private end(outcome: ObservedTransaction['outcome']): void {

@@ -1,7 +1,7 @@
 /** Enforces an idle timeout on write transactions, because an open one blocks every other writer in the cluster. */
 import { DqliteError } from '../errors/index.js';
-import type { SqlCallOptions, SqlResult, SqlRow, TransactionMode } from '../engine/engine.js';
-import { ForwardingConnection } from '../engine/forwarding-engine.js';
+import type { SqlCallOptions, SqlRow, TransactionMode } from '../engine/engine.js';
+import { ForwardingConnection, type Statements } from '../engine/forwarding-engine.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 
 /**
@@ -20,14 +20,8 @@ export class IdleTimeoutConnection extends ForwardingConnection {
   /** The rollback after the timeout. It can fail with `READS_UNCONFIRMED`. */
   private forcedRollback: Promise<void> | undefined;
 
-  override run(...call: Parameters<ForwardingConnection['run']>): Promise<SqlResult> {
-    return this.withTimerPaused(() => super.run(...call));
-  }
-
-  override batch(
-    ...call: Parameters<ForwardingConnection['batch']>
-  ): Promise<readonly SqlResult[]> {
-    return this.withTimerPaused(() => super.batch(...call));
+  protected override intercept<T>(_statements: Statements, send: () => Promise<T>): Promise<T> {
+    return this.withTimerPaused(send);
   }
 
   override async *stream(

@@ -18,11 +18,14 @@ import type {
   SqlCallOptions,
   SqlConnection,
   SqlExecutor,
-  SqlResult,
   SqlRow,
   TransactionMode,
 } from '../engine/engine.js';
-import { ForwardingConnection, ForwardingEngine } from '../engine/forwarding-engine.js';
+import {
+  ForwardingConnection,
+  ForwardingEngine,
+  type Statements,
+} from '../engine/forwarding-engine.js';
 import { isDqliteError, toError } from '../errors/index.js';
 import { endSpan, startSpan } from '../spans.js';
 import {
@@ -31,8 +34,6 @@ import {
   type OperationAttributes,
 } from './span-attributes.js';
 
-type RunCall = Parameters<SqlExecutor['run']>;
-type BatchCall = Parameters<SqlExecutor['batch']>;
 type StreamCall = Parameters<SqlExecutor['stream']>;
 
 interface Transaction {
@@ -42,12 +43,8 @@ interface Transaction {
 }
 
 export class TracedEngine extends ForwardingEngine {
-  override run(...call: RunCall): Promise<SqlResult> {
-    return traceRun(sampledSpan(), this.inner, call);
-  }
-
-  override batch(...call: BatchCall): Promise<readonly SqlResult[]> {
-    return traceBatch(sampledSpan(), this.inner, call);
+  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
+    return traceCall(sampledSpan(), statements, send);
   }
 
   override stream(...call: StreamCall): AsyncIterable<SqlRow> {
@@ -74,12 +71,8 @@ export class TracedConnection extends ForwardingConnection {
     super(inner);
   }
 
-  override run(...call: RunCall): Promise<SqlResult> {
-    return traceRun(this.parent(), this.inner, call);
-  }
-
-  override batch(...call: BatchCall): Promise<readonly SqlResult[]> {
-    return traceBatch(this.parent(), this.inner, call);
+  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
+    return traceCall(this.parent(), statements, send);
   }
 
   override stream(...call: StreamCall): AsyncIterable<SqlRow> {
@@ -153,20 +146,15 @@ function startTransaction(): Transaction | undefined {
   return caller && { caller, span: startChild(caller, operationAttributes('TRANSACTION')) };
 }
 
-function traceRun(parent: Span | undefined, inner: SqlExecutor, call: RunCall): Promise<SqlResult> {
-  if (parent === undefined) return inner.run(...call);
-  return inSpan(startChild(parent, statementAttributes([call[0]])), () => inner.run(...call));
-}
-
 /** The reads that complete a write's entities are part of that write. */
-function traceBatch(
+function traceCall<T>(
   parent: Span | undefined,
-  inner: SqlExecutor,
-  call: BatchCall,
-): Promise<readonly SqlResult[]> {
-  if (parent === undefined) return inner.batch(...call);
-  const statements = call[0].filter((it) => it.isContinuation !== true).map((it) => it.sql);
-  return inSpan(startChild(parent, statementAttributes(statements)), () => inner.batch(...call));
+  statements: Statements,
+  send: () => Promise<T>,
+): Promise<T> {
+  if (parent === undefined) return send();
+  const sql = statements.filter((it) => it.isContinuation !== true).map((it) => it.sql);
+  return inSpan(startChild(parent, statementAttributes(sql)), send);
 }
 
 function traceStream(
