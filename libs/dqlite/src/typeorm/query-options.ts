@@ -8,16 +8,22 @@ import type { SqlCallOptions } from '../engine/engine.js';
 import { performance } from '../timers.js';
 import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
 
+/** The options for which an inner scope takes precedence. */
+const SETTINGS = [
+  'consistency',
+  'maxStalenessMs',
+  'priority',
+  'internal',
+  'sharedCommit',
+  'resolveOutcome',
+] as const;
+
 interface Scope {
   readonly signal: AbortSignal | undefined;
   /** The deadline, on the clock of `performance.now()`. */
   readonly endsAt: number | undefined;
-  readonly consistency: SqlCallOptions['consistency'];
-  readonly maxStalenessMs: number | undefined;
-  readonly priority: boolean | undefined;
-  readonly internal: boolean | undefined;
-  readonly sharedCommit: boolean | undefined;
-  readonly resolveOutcome: boolean | undefined;
+  /** Those of {@link SETTINGS} that this scope or an outer one has set. */
+  readonly settings: SqlCallOptions;
 }
 
 const scopes = new OnDemandAsyncStorage<Scope>();
@@ -34,27 +40,9 @@ const UNLIMITED: SqlCallOptions = {};
  * @throws DqliteError `MISUSE` if one of those two is invalid
  */
 export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
-  const {
-    signal,
-    deadlineMs,
-    consistency,
-    maxStalenessMs,
-    priority,
-    internal,
-    sharedCommit,
-    resolveOutcome,
-  } = options;
-  if (
-    (signal ??
-      deadlineMs ??
-      consistency ??
-      maxStalenessMs ??
-      priority ??
-      internal ??
-      sharedCommit ??
-      resolveOutcome) === undefined
-  )
-    return fn();
+  const { signal, deadlineMs } = options;
+  const given = SETTINGS.filter((name) => (options[name] ?? undefined) !== undefined);
+  if ((signal ?? deadlineMs) === undefined && given.length === 0) return fn();
   checkReadOptions(options);
   const outer = scopes.get();
   return scopes.run(
@@ -64,12 +52,10 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
         outer?.endsAt,
         deadlineMs === undefined ? undefined : performance.now() + deadlineMs,
       ),
-      consistency: consistency ?? outer?.consistency,
-      maxStalenessMs: maxStalenessMs ?? outer?.maxStalenessMs,
-      priority: priority ?? outer?.priority,
-      internal: internal ?? outer?.internal,
-      sharedCommit: sharedCommit ?? outer?.sharedCommit,
-      resolveOutcome: resolveOutcome ?? outer?.resolveOutcome,
+      settings: {
+        ...outer?.settings,
+        ...Object.fromEntries(given.map((name) => [name, options[name]])),
+      },
     },
     fn,
   );
@@ -79,17 +65,11 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
 export function currentOptions(): SqlCallOptions {
   const scope = scopes.get();
   if (!scope) return UNLIMITED;
-  const { signal, endsAt, consistency, maxStalenessMs } = scope;
-  const { priority, internal, sharedCommit, resolveOutcome } = scope;
+  const { signal, endsAt, settings } = scope;
   return {
     ...(signal && { signal }),
     ...(endsAt !== undefined && { deadlineMs: Math.max(0, endsAt - performance.now()) }),
-    ...(consistency && { consistency }),
-    ...(maxStalenessMs !== undefined && { maxStalenessMs }),
-    ...(priority && { priority }),
-    ...(internal && { internal }),
-    ...(sharedCommit !== undefined && { sharedCommit }),
-    ...(resolveOutcome && { resolveOutcome }),
+    ...settings,
   };
 }
 

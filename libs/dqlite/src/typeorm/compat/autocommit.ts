@@ -4,6 +4,7 @@
  */
 import type { ObjectLiteral, QueryBuilder, QueryRunner } from 'typeorm';
 import { databaseErrorOf, errorAfterCommit } from '../../errors/index.js';
+import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
 import { type InterceptedQuery, interceptQuery } from './execute-hooks.js';
 import { callsListeners } from './listeners.js';
 import { disableLocalReads } from './schema-query-runner.js';
@@ -33,10 +34,10 @@ export function writingRunner(
   });
 }
 
-/** Waits for the `execute()` of a builder that uses {@link writingRunner}. */
-export async function reportingCommit<T>(builder: Builder, execution: Promise<T>): Promise<T> {
+/** Calls the `execute()` of a builder that uses {@link writingRunner}. */
+export async function executeWrite<T>(builder: Builder, execute: () => Promise<T>): Promise<T> {
   try {
-    return await execution;
+    return await afterQueuedWrites(builder.dataSource.driver, builder['queryRunner'], execute);
   } catch (error) {
     throw committed.has(builder) ? errorAfterWrite(error, callsListeners(builder)) : error;
   } finally {

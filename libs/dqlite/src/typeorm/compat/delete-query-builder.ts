@@ -6,8 +6,7 @@ import {
   type QueryRunner,
 } from 'typeorm';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import { reportingCommit, writingRunner } from './autocommit.js';
-import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
+import { executeWrite, writingRunner } from './autocommit.js';
 import { storedCondition } from './find-conditions.js';
 
 /** Converts the operands of conditions to their stored form. */
@@ -15,10 +14,7 @@ export class DqliteDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends DeleteQueryBuilder<Entity> {
   override execute(): Promise<DeleteResult> {
-    const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
-      super.execute(),
-    );
-    return reportingCommit(this, running);
+    return executeWrite(this, () => super.execute());
   }
 
   protected override obtainQueryRunner(): QueryRunner {

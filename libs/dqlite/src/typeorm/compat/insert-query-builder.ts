@@ -9,12 +9,11 @@ import {
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
-import { reportingCommit, writingRunner } from './autocommit.js';
+import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
 import { hasComputedValues } from '../insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js';
-import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
 import { type BuiltQuery, type EntityRows, withKeyColumns } from '../read-back.js';
 
 /**
@@ -33,10 +32,7 @@ export class DqliteInsertQueryBuilder<
 
   override async execute(): Promise<InsertResult> {
     if (!this.completesEntities) this.updateEntity(false);
-    const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
-      super.execute(),
-    );
-    const result = await reportingCommit(this, running);
+    const result = await executeWrite(this, () => super.execute());
     restoreRaw(result);
     const { mainAlias, callListeners } = this.expressionMap;
     if (mainAlias?.hasMetadata) {

@@ -14,7 +14,7 @@ import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMa
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
-import { reportingCommit, writingRunner } from './autocommit.js';
+import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './find-conditions.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
@@ -23,7 +23,6 @@ import { requireRowCounts } from '../ported/limits.js';
 import { portedFrom } from '../ported/ported-from.js';
 import { warnAboutResult } from '../ported/untranslated.js';
 import { uniqueKeysOf } from '../ported/violations.js';
-import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
 import {
   type BuiltQuery,
   queryAll,
@@ -37,10 +36,7 @@ export class DqliteUpdateQueryBuilder<
 > extends UpdateQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
     try {
-      const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
-        super.execute(),
-      );
-      return finishResult(this, await reportingCommit(this, running));
+      return finishResult(this, await executeWrite(this, () => super.execute()));
     } catch (error) {
       const what = isDuplicate(error) ? orderedKeyUpdate(this) : undefined;
       throw what ? new DqliteError('MISUSE', { what, reason: UNORDERED }, { cause: error }) : error;
@@ -87,10 +83,7 @@ export class DqliteSoftDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SoftDeleteQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    const running = afterQueuedWrites(this.dataSource.driver, this.queryRunner, () =>
-      super.execute(),
-    );
-    return finishResult(this, await reportingCommit(this, running));
+    return finishResult(this, await executeWrite(this, () => super.execute()));
   }
 
   protected override obtainQueryRunner(): QueryRunner {
