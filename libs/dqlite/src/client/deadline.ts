@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { DqliteError } from '../errors/index.js';
 import { timerMs } from '../time-limit.js';
-import { clearTimeout, setTimeout } from '../timers.js';
+import { clearTimeout, setTimeout, sleep } from '../timers.js';
 
 /** The options of every call that can wait. */
 export interface WaitOptions {
@@ -111,15 +111,10 @@ export class Deadline {
   async pause(ms: number, what: string): Promise<void> {
     this.check(what);
     const { signal } = this;
-    await new Promise<void>((resolve) => {
-      const finish = (): void => {
-        clearTimeout(timer);
-        removeAbortHandler(signal, finish);
-        resolve();
-      };
-      const timer = setTimeout(finish, Math.max(0, Math.min(ms, this.remainingMs)));
-      addAbortHandler(signal, finish);
-    });
+    // Ignore an abort here, because the check reports it.
+    await sleep(Math.max(0, Math.min(ms, this.remainingMs)), signal && { signal }).catch(
+      () => undefined,
+    );
     this.check(what);
   }
 }

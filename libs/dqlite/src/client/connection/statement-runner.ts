@@ -36,30 +36,17 @@ const ROLLBACK = classify('ROLLBACK');
 export class StatementRunner {
   /** When the last write transaction began, on the `performance.now()` clock. */
   lockedAt = -Infinity;
-  readonly #channel: Channel;
-  readonly #server: Capabilities;
-  readonly #frames: StatementFrames;
-  readonly #schema: SchemaGeneration;
-  readonly #transaction: TransactionState;
-  readonly #queue: WriteQueue;
   #isTainted = false;
   #changedSchema = false;
 
   constructor(
-    channel: Channel,
-    server: Capabilities,
-    frames: StatementFrames,
-    schema: SchemaGeneration,
-    transaction: TransactionState,
-    queue: WriteQueue,
-  ) {
-    this.#channel = channel;
-    this.#server = server;
-    this.#frames = frames;
-    this.#schema = schema;
-    this.#transaction = transaction;
-    this.#queue = queue;
-  }
+    private readonly channel: Channel,
+    private readonly server: Capabilities,
+    private readonly frames: StatementFrames,
+    private readonly schema: SchemaGeneration,
+    private readonly transaction: TransactionState,
+    private readonly queue: WriteQueue,
+  ) {}
 
   /** Whether settings or temporary tables were left on the connection. */
   get isTainted(): boolean {
@@ -77,16 +64,16 @@ export class StatementRunner {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<ExecResult> {
-    if (statement.kind === 'rollback' && this.#transaction.status === 'ended') {
+    if (statement.kind === 'rollback' && this.transaction.status === 'ended') {
       this.succeeded(statement);
       return NO_RESULT;
     }
-    const effect = this.#transaction.effectOf(statement);
-    this.#transaction.sending(statement);
+    const effect = this.transaction.effectOf(statement);
+    this.transaction.sending(statement);
     try {
-      const frame = await this.#frames.build('exec', statement, parameters, effect, deadline);
+      const frame = await this.frames.build('exec', statement, parameters, effect, deadline);
       const sentAt = performance.now();
-      const result = await requestOne(this.#channel, 'result', frame, effect, deadline);
+      const result = await requestOne(this.channel, 'result', frame, effect, deadline);
       if (statement.kind === 'begin') await this.#granted(result, sentAt, deadline);
       this.succeeded(statement);
       // Report the numbers only for a write. After any other statement, they belong to an earlier write.
@@ -94,7 +81,7 @@ export class StatementRunner {
       return { lastInsertId: result.lastInsertId, rowsAffected: result.rowsAffected };
     } catch (error) {
       if (isStatementMissing(error)) {
-        this.#frames.clearCache();
+        this.frames.clearCache();
         return this.command(statement, parameters, deadline);
       }
       if (statement.kind === 'pragma' && hasRows(error)) {
@@ -102,7 +89,7 @@ export class StatementRunner {
         return NO_RESULT;
       }
       await this.failed(statement, error);
-      if (statement.kind === 'rollback' && this.#transaction.status === 'ended') {
+      if (statement.kind === 'rollback' && this.transaction.status === 'ended') {
         this.succeeded(statement);
         return NO_RESULT;
       }
@@ -112,9 +99,9 @@ export class StatementRunner {
 
   async #granted({ rowsAffected }: ExecResult, sentAt: number, deadline: Deadline): Promise<void> {
     // The leader limits every pause in a brief transaction, so it needs no confirmation.
-    if (!this.#transaction.isBrief) await this.#queue.confirm(rowsAffected, sentAt, deadline);
-    this.#transaction.grant = grantOf(rowsAffected);
-    if (this.#transaction.isWriter) this.lockedAt = performance.now();
+    if (!this.transaction.isBrief) await this.queue.confirm(rowsAffected, sentAt, deadline);
+    this.transaction.grant = grantOf(rowsAffected);
+    if (this.transaction.isWriter) this.lockedAt = performance.now();
   }
 
   /** Runs a statement that may have rows. */
@@ -123,17 +110,17 @@ export class StatementRunner {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
-    if (statement.returning) await this.#server.requireReturning(deadline);
-    const effect = this.#transaction.effectOf(statement);
-    this.#transaction.sending(statement);
+    if (statement.returning) await this.server.requireReturning(deadline);
+    const effect = this.transaction.effectOf(statement);
+    this.transaction.sending(statement);
     try {
-      const frame = await this.#frames.build('query', statement, parameters, effect, deadline);
-      const result = await requestRows(this.#channel, frame, effect, deadline);
+      const frame = await this.frames.build('query', statement, parameters, effect, deadline);
+      const result = await requestRows(this.channel, frame, effect, deadline);
       this.succeeded(statement);
       return result;
     } catch (error) {
       if (isStatementMissing(error)) {
-        this.#frames.clearCache();
+        this.frames.clearCache();
         return this.rows(statement, parameters, deadline);
       }
       if (isSql(error, SQLITE_ERROR) && error.serverMessage === NO_COLUMNS) {
@@ -147,14 +134,14 @@ export class StatementRunner {
 
   /** Records the effects of a successful statement. */
   succeeded(statement: Statement): void {
-    this.#transaction.succeeded(statement);
+    this.transaction.succeeded(statement);
     if (statement.taints) this.#isTainted = true;
     if (statement.kind === 'ddl') {
-      this.#schema.value++;
+      this.schema.value++;
       this.#changedSchema = true;
-    } else if (this.#changedSchema && this.#transaction.status === 'none') {
+    } else if (this.#changedSchema && this.transaction.status === 'none') {
       // Invalidate the statements that were prepared during the transaction. They are stale after a commit and a rollback.
-      this.#schema.value++;
+      this.schema.value++;
       this.#changedSchema = false;
     }
   }
@@ -166,20 +153,20 @@ export class StatementRunner {
    * This method detects that by sending BEGIN, which fails without any effect if the transaction is still open.
    */
   async failed(statement: Statement, error: unknown): Promise<void> {
-    if (isDqliteError(error, 'OUTCOME_UNKNOWN')) this.#transaction.mayHaveCommitted();
-    if (this.#channel.ended !== undefined || this.#transaction.status !== 'open') return;
+    if (isDqliteError(error, 'OUTCOME_UNKNOWN')) this.transaction.mayHaveCommitted();
+    if (this.channel.ended !== undefined || this.transaction.status !== 'open') return;
     if (!isDqliteError(error, 'CONSTRAINT', 'SQL', 'DISK_FULL')) return;
     if (statement === BEGIN) return;
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
     const frame = encodeRequest({ type: 'exec-sql', sql: BEGIN.sql, parameters: [], schema: 0 });
     try {
-      await requestOne(this.#channel, 'result', frame, 'none', deadline);
+      await requestOne(this.channel, 'result', frame, 'none', deadline);
     } catch {
       return; // The transaction is still open, or the connection has closed. Both states are already tracked.
     }
-    this.#transaction.endedByError();
+    this.transaction.endedByError();
     const undo = encodeRequest({ type: 'exec-sql', sql: ROLLBACK.sql, parameters: [], schema: 0 });
-    await requestOne(this.#channel, 'result', undo, 'none', deadline);
+    await requestOne(this.channel, 'result', undo, 'none', deadline);
   }
 }
 

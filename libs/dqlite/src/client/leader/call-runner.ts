@@ -36,19 +36,12 @@ export interface CallRunnerDeps {
 export class CallRunner {
   readonly #deps: CallRunnerDeps;
   readonly #what: string;
-  #retries = 0;
-  #busy = 0;
-  #unknownOutcomes = 0;
+  /** Counted since the client was created. `ClientStats` describes each counter. */
+  readonly counts = { retries: 0, busy: 0, unknownOutcomes: 0 };
 
   constructor(deps: CallRunnerDeps) {
     this.#deps = deps;
     this.#what = `A request to the database '${deps.database}'`;
-  }
-
-  /** Counted since the client was created. `ClientStats` describes each counter. */
-  get counts(): Readonly<Record<'retries' | 'busy' | 'unknownOutcomes', number>> {
-    const [retries, busy, unknownOutcomes] = [this.#retries, this.#busy, this.#unknownOutcomes];
-    return { retries, busy, unknownOutcomes };
   }
 
   /** Runs the call until it succeeds or fails permanently. Calls `onSettled` before it notifies `caller`. */
@@ -140,32 +133,23 @@ export class CallRunner {
   ): Promise<T> {
     const { idempotent, mayRetry } = options ?? {};
     const onRetry = (error: DqliteError): void => this.countRetry(error);
-    return retrying(
-      {
-        deadline,
-        what: this.#what,
-        idempotent,
-        onRetry,
-        ...(mayRetry === undefined ? {} : { mayRetry }),
-      },
-      async () => {
-        try {
-          return await attempt();
-        } catch (error) {
-          if (isDqliteError(error, 'OUTCOME_UNKNOWN')) this.#unknownOutcomes++;
-          throw error;
-        }
-      },
-    );
+    return retrying({ deadline, what: this.#what, idempotent, onRetry, mayRetry }, async () => {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (isDqliteError(error, 'OUTCOME_UNKNOWN')) this.countUnknownOutcome();
+        throw error;
+      }
+    });
   }
 
   countRetry(error: DqliteError): void {
-    this.#retries++;
-    if (isDqliteError(error, 'BUSY', 'BUSY_SNAPSHOT')) this.#busy++;
+    this.counts.retries++;
+    if (isDqliteError(error, 'BUSY', 'BUSY_SNAPSHOT')) this.counts.busy++;
     else if (isRetryable(error)) this.#deps.pool.evict(this.#deps.connector.lastLeader ?? '');
   }
 
   countUnknownOutcome(): void {
-    this.#unknownOutcomes++;
+    this.counts.unknownOutcomes++;
   }
 }

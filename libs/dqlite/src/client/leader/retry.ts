@@ -16,7 +16,7 @@ export interface RetryOptions {
   /** Whether the operation is safe to run twice, so that it can also be retried after an unknown outcome. */
   readonly idempotent?: boolean | undefined;
   /** Can veto the retry of an error that is otherwise retryable. */
-  readonly mayRetry?: (error: DqliteError) => boolean;
+  readonly mayRetry?: ((error: DqliteError) => boolean) | undefined;
   /** Called with each error that leads to another attempt. */
   readonly onRetry?: (error: DqliteError) => void;
 }
