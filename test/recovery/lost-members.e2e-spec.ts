@@ -182,13 +182,18 @@ it(
     await all('start', c2, c3, c4);
     await cluster.until('the promotion of c4', (rows) => rows[3]?.role === 'voter', c2);
     // Each election raises the term of the old side above that of the recovered one.
-    for (const name of ['c2', 'c3', 'c2', 'c4'])
-      await c2.control('cluster', 'transfer-leadership', name);
+    for (const next of [c2, c3, c2, c3, c4]) {
+      if ((await cluster.leader([c2, c3, c4])) === next) continue;
+      await c2.control('cluster', 'transfer-leadership', next.name);
+    }
     await write(c4, 'old side');
+    // A frozen daemon cannot find the evidence, while its database process keeps sending entries.
+    for (const member of [c2, c3, c4]) member.signal('SIGSTOP');
     await all('start', c1, c5);
-
-    await expectStopped(c2, c3, c4);
     expect(await itemsAt(c1)).toEqual(['recovered']);
+
+    for (const member of [c2, c3, c4]) member.signal('SIGCONT');
+    await expectStopped(c2, c3, c4);
     await diagnosis(c4, 'cluster load');
     await c4.stop();
     await load(c1, c4, 'recovery_db.applied.tar.gz');
