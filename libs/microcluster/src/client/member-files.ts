@@ -1,9 +1,9 @@
 /** Reads the credentials for calling other members from a state directory. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { hintFor } from '../errors/hints.js';
-import { decodeText } from '../protocol/operator-input/decode-text.js';
 import { certificatesIn, privateKeyIn } from '../protocol/pem.js';
 
 /** The credentials for mutual TLS with the members of a cluster, as PEM. */
@@ -26,6 +26,9 @@ export async function readMemberCredentials(stateDir: string): Promise<MemberCre
 }
 
 async function read(file: string): Promise<string> {
+  const { decodeText } = await loadOnDemand(
+    () => import('../protocol/operator-input/decode-text.js'),
+  );
   try {
     return decodeText(await readFile(file));
   } catch (cause) {
