@@ -4,10 +4,12 @@ import { parse, type ParseOptions, type SchemaOptions } from 'yaml';
 export type YamlOptions = Pick<ParseOptions, 'intAsBigInt'> & Pick<SchemaOptions, 'schema'>;
 
 /**
- * Parses YAML with any line endings. The `yaml` package alone does not accept CR as a line break.
+ * Parses YAML as any editor saves it. The `yaml` package alone does not accept CR as a line break, and reads a byte
+ * order mark before a list as a value.
  *
  * @throws YAMLParseError
  */
 export function parseYaml(text: string, options: YamlOptions): unknown {
-  return parse(text.replaceAll(/\r\n?/g, '\n'), { ...options, logLevel: 'error' });
+  const normalized = text.replace(/^\ufeff/, '').replaceAll(/\r\n?/g, '\n');
+  return parse(normalized, { ...options, logLevel: 'error' });
 }

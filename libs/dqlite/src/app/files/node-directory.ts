@@ -137,16 +137,16 @@ export class NodeDirectory {
   /** The node's identity, or `undefined` before its first start. */
   async readInfo(): Promise<NodeInfo | undefined> {
     return this.#guard(async () => {
-      const bytes = await ifExists(readFile(this.#info));
-      return bytes && parseNode(new TextDecoder().decode(bytes), this.#info);
+      const text = await ifExists(readFile(this.#info, 'utf8'));
+      return text === undefined ? undefined : parseNode(text, this.#info);
     });
   }
 
   /** The last known member list, or `undefined` before the first start. */
   async readServers(): Promise<readonly NodeInfo[] | undefined> {
     return this.#guard(async () => {
-      const bytes = await ifExists(readFile(this.#cluster));
-      return bytes && parseNodes(new TextDecoder().decode(bytes), this.#cluster);
+      const text = await ifExists(readFile(this.#cluster, 'utf8'));
+      return text === undefined ? undefined : parseNodes(text, this.#cluster);
     });
   }
 

@@ -83,6 +83,7 @@ describe('the YAML of a member list', () => {
         '- id: 2\n  address: 10.0.0.2:9000\n  role: stand-by\n  name: c2\n',
     );
     expect(parseMembers(formatMembers(current), 'x')).toEqual(current);
+    expect(parseMembers(`\ufeff${formatMembers(current)}`, 'x')).toEqual(current);
     const quotedIds = formatMembers(current).replaceAll(/id: (\d+)/g, 'id: "$1"');
     expect(parseMembers(quotedIds, 'x')).toEqual(current);
   });
