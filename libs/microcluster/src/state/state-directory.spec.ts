@@ -121,7 +121,7 @@ describe('StateDirectory', () => {
   });
 
   it('is unlocked when its daemon is killed', async () => {
-    const library = import.meta.resolve('@microcluster/dqlite');
+    const library = import.meta.resolve('@microcluster/dqlite/internal');
     await mkdir(root, { recursive: true });
     const program = `import { DirectoryLock } from ${JSON.stringify(library)};
       DirectoryLock.acquire(${JSON.stringify(root)});
