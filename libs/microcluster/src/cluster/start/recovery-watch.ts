@@ -8,6 +8,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import type { DaemonState } from '../member/daemon-state.js';
 import type { Daemon } from '../member/daemon.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { PeerRoundRobin } from '../peers/peer-round-robin.js';
@@ -25,6 +26,7 @@ export interface RecoveryWatchDeps extends ArchiveFenceDeps {
   readonly peers: Pick<Peers, 'others' | 'callEach'>;
   readonly runtime: ArchiveFenceDeps['runtime'] & Pick<MemberRuntime, 'isOpen' | 'onOpen'>;
   readonly daemon: Pick<Daemon, 'signal' | 'databaseStatus' | 'stopServing' | 'requestExit'>;
+  readonly lifecycle: Pick<DaemonState, 'onTransition'>;
   readonly coreTables: Pick<CoreTables, 'lastSeenMembers'>;
   readonly evidence: RecoveryEvidence;
 }
@@ -41,14 +43,15 @@ export class RecoveryWatch {
       ref: false,
     });
     deps.runtime.onOpen(() => loop.wakeAfter(PAUSE_MS));
-    void loop.run(deps.daemon.signal, deps.args.heartbeatIntervalMs);
+    deps.lifecycle.onTransition(() => loop.wakeAfter(PAUSE_MS));
+    void loop.run(deps.daemon.signal, PAUSE_MS);
   }
 
-  /** @returns the milliseconds until the next check */
-  private async check(signal: AbortSignal): Promise<number> {
+  /** @returns the milliseconds until the next check, unless there is nothing to watch */
+  private async check(signal: AbortSignal): Promise<number | undefined> {
     const { args, daemon, evidence, peers, runtime } = this.deps;
     const { isDeclaredLost } = daemon.databaseStatus();
-    if (!runtime.isOpen && !isDeclaredLost) return args.heartbeatIntervalMs;
+    if (!runtime.isOpen && !isDeclaredLost) return undefined;
     const silent = isDeclaredLost ? [] : this.silentMembers();
     await Promise.all([
       evidence.check(this.turns.next(undefined, silent), signal),

@@ -5,6 +5,7 @@ import { HookRunner } from '../../cluster/hooks/hook-runner.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Membership } from '../../cluster/join/membership.js';
 import { Daemon } from '../../cluster/member/daemon.js';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { IpWatch } from '../../cluster/address-change/ip-watch.js';
@@ -148,6 +149,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
     peers: Peers,
     daemon: Daemon,
     runtime: MemberRuntime,
+    lifecycle: DaemonState,
     coreTables: CoreTables,
     evidence: RecoveryEvidence,
   }),
