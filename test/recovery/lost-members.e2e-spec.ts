@@ -213,15 +213,21 @@ it(
     await write(c2, 'newer');
     await all('kill', c2, c3);
     await c1.control('cluster', 'edit', '--lost', 'c3', '--yes');
-    for (const member of [c1, c2]) member.spawn();
-    await expectStopped(c2);
-    await all('stop', c1, c2);
+    for (const member of [c1, c2, c3]) member.spawn();
+    await expectStopped(c2, c3);
+    await all('stop', c1, c2, c3);
 
-    expect((await c2.tryControl('cluster', 'edit', '--lost', 'c1', '--yes')).err).toContain('c3');
     await c2.control('cluster', 'edit', '--lost', 'c3', '--yes');
     await load(c2, c1);
     await all('start', c1, c2);
 
     expect(await itemsAt(c1)).toEqual(['newer']);
+
+    // The lost member knows only the first recovery, and can still overrule both.
+    await all('kill', c1, c2);
+    await c3.control('cluster', 'edit', '--lost', 'c1,c2', '--yes');
+    await c3.start();
+    for (const member of [c1, c2]) member.spawn();
+    await expectStopped(c1, c2);
   },
 );

@@ -29,7 +29,7 @@ export async function declareLost(
     lost: idsOf(true),
     overrules,
   };
-  return [
+  const signed = [
     await loadKeyPair(stateDir, 'server'),
     await pendingIdentityFile.read(stateDir),
     ...(await readPreviousIdentities(stateDir)),
@@ -38,4 +38,7 @@ export async function declareLost(
     .map(({ certificate, privateKey }) =>
       DECLARATION.sign({ ...claims, signer: fingerprintOf(certificate) }, privateKey),
     );
+  // A member that repeats a recovery adopts its declaration, because the lost members would overrule that one.
+  const isRepeated = mark?.otherSide.some((name) => !lost.some((member) => member.name === name));
+  return mark?.isKept && isRepeated ? [mark.declaration, ...signed] : signed;
 }

@@ -122,7 +122,7 @@ async function resolveLostMembers(
 
 /**
  * The side that has declared this member lost does not trust it, and could never be part of its cluster. A member that
- * the recovery has kept can repeat that recovery instead.
+ * the recovery has kept can also repeat that recovery.
  */
 async function requireOtherSideLost(
   stateDir: string,
@@ -133,9 +133,9 @@ async function requireOtherSideLost(
   if (mark === undefined) return;
   const ids = DECLARATION.read(mark.declaration)?.claims.lost ?? [];
   const declared = members.filter(({ id }) => ids.includes(String(id))).map(({ name }) => name);
-  const otherSide = mark.isKept ? declared : mark.otherSide;
-  if (otherSide.every((name) => lost.includes(name))) return;
-  const names = [...new Set([...otherSide, ...lost])].join(',');
+  const choices = mark.isKept ? [declared, mark.otherSide] : [mark.otherSide];
+  if (choices.some((choice) => choice.every((name) => lost.includes(name)))) return;
+  const names = [...new Set([...(choices[0] ?? []), ...lost])].join(',');
   throw badRequest(
     `A recovery has continued the cluster without this member. To keep this member's data instead, run "microctl cluster edit --lost ${names}"`,
   );
