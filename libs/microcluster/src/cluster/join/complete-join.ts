@@ -21,29 +21,22 @@ export function completeJoin(
   release: Release,
   now: Date = currentDate(),
 ): Promise<void> {
-  const complete = (tables: Tables) => completeIn(tables, certificate, release, now);
+  const complete = async ({ members, tokens, formation, schemaState }: Tables): Promise<void> => {
+    const rows = await members.list();
+    // Do not compare the strings: the leader stored only the file's first certificate, as Node formats it.
+    const row = rows.find((entry) => isSameCertificate(entry.certificate, certificate));
+    if (row === undefined) {
+      throw new MicroclusterError('FAILED', {
+        reason: 'The cluster removed this member while it was joining; join again with a new token',
+      });
+    }
+    const check = checkRelease('schema', release, rows);
+    if (check.kind === 'behind' && !canJoinOnline(row.name, release, await schemaState())) {
+      throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
+    }
+    await members.recordRound([{ id: row.id, role: row.role, heartbeat: now }]);
+    await tokens.confirm(row.certificate);
+    await formation.addMember(row.name);
+  };
   return coreTables.writeEarly(complete, { idempotent: true });
-}
-
-async function completeIn(
-  { members, tokens, formation, schemaState }: Tables,
-  certificate: string,
-  release: Release,
-  now: Date,
-): Promise<void> {
-  const rows = await members.list();
-  // Do not compare the strings: the leader stored only the file's first certificate, as Node formats it.
-  const row = rows.find((entry) => isSameCertificate(entry.certificate, certificate));
-  if (row === undefined) {
-    throw new MicroclusterError('FAILED', {
-      reason: 'The cluster removed this member while it was joining; join again with a new token',
-    });
-  }
-  const check = checkRelease('schema', release, rows);
-  if (check.kind === 'behind' && !canJoinOnline(row.name, release, await schemaState())) {
-    throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
-  }
-  await members.recordRound([{ id: row.id, role: row.role, heartbeat: now }]);
-  await tokens.confirm(row.certificate);
-  await formation.addMember(row.name);
 }

@@ -7,7 +7,8 @@ import { ERROR_REASON_HEADER } from '../../protocol/raw-response.js';
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
-import { requestAdmission } from './join-request.js';
+import { InitializationProgress } from './initialization-journal.js';
+import { JoinRequest } from './join-request.js';
 
 const TIMEOUT_MS = 60_000;
 
@@ -43,7 +44,10 @@ export async function member(...responses: readonly [ScriptedResponse, ...Script
 
 export function join(joinAddresses: readonly string[], readyMs = TIMEOUT_MS): Promise<unknown> {
   const deps = {
-    identity: { clientIdentity: joiner, server: joiner },
+    identity: { address: '127.0.0.1:9', clientIdentity: joiner, server: joiner },
+    get runtime(): never {
+      throw new Error('Only a withdrawal needs the runtime');
+    },
     upgrades: { versions: { internal: 6, external: 0 }, extensions: [] },
     args: {
       timeouts: {
@@ -60,7 +64,10 @@ export function join(joinAddresses: readonly string[], readyMs = TIMEOUT_MS): Pr
   };
   const fingerprint = fingerprintOf(cluster.certificate);
   const token = { name: 'c3', secret: 'ab'.repeat(32), fingerprint, joinAddresses };
-  const watch = { beforeRequest: async () => undefined, maybeAdmitted: () => undefined };
-  const request = { name: 'c3', address: '127.0.0.1:9' };
-  return requestAdmission(deps, token, request, new AbortController().signal, watch);
+  // The record already names the members, so the request writes no journal.
+  const asked = { addresses: [...joinAddresses], certificate: cluster.certificate };
+  const record = { operation: 'join', name: 'c3', cleanupAttempts: 0, asked } as const;
+  const progress = new InitializationProgress('/nonexistent', record);
+  const request = { name: 'c3', address: deps.identity.address, progress };
+  return new JoinRequest(deps, token, request).send(new AbortController().signal);
 }

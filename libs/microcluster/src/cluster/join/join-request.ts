@@ -11,7 +11,6 @@ import type { Release } from '../../database/migrations/apply/check-versions.js'
 import { toError } from '../../errors/causes.js';
 import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
 import { explain, findReason, identifyReason } from '../../errors/hints.js';
-import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { PROBLEMS } from '../../errors/problems.js';
 import type { ErrorReason } from '../../errors/reasons.js';
@@ -21,7 +20,6 @@ import { isLoopback } from '../../protocol/member-address.js';
 import type { TokenResponse } from '../../protocol/schemas.js';
 import { zeroTime } from '../../protocol/time.js';
 import { routeTo } from '../../settings/network-routes.js';
-import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { explainRejectedHostName } from './host-names.js';
@@ -35,12 +33,20 @@ const RETRY_PAUSE = 1_000;
 /** The timeout for withdrawing a failed join, in milliseconds. */
 const WITHDRAWAL_TIMEOUT_MS = 60_000;
 
-export interface JoinerDeps {
-  readonly identity: Pick<MemberIdentity, 'clientIdentity' | 'server'>;
+export interface JoinerDeps extends WithdrawalDeps {
+  readonly identity: Pick<MemberIdentity, 'address' | 'clientIdentity' | 'server'>;
   readonly upgrades: Release;
-  readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
-  readonly logger: EventLogger;
 }
+
+/** The outcome of the request to one address. */
+type Outcome =
+  | { readonly kind: 'admitted'; readonly response: TokenResponse }
+  /** The cluster is reachable but cannot decide now, because its queue is full or it has no leader. */
+  | { readonly kind: 'busy'; readonly error: Error }
+  /** The request was rejected. Any other member would reject it too. */
+  | { readonly kind: 'rejected'; readonly error: Error }
+  /** The address is unreachable. */
+  | { readonly kind: 'failed'; readonly error: Error };
 
 /** Once the cluster may have admitted this member, a failed join must be withdrawn, even after a crash. */
 export class JoinRequest {
@@ -48,7 +54,7 @@ export class JoinRequest {
   private response: TokenResponse | undefined;
 
   constructor(
-    private readonly deps: JoinerDeps & WithdrawalDeps,
+    private readonly deps: JoinerDeps,
     private readonly token: JoinToken,
     private readonly request: Pick<Initialization, 'name' | 'address' | 'progress'>,
   ) {}
@@ -61,10 +67,7 @@ export class JoinRequest {
 
   /** Resolves when the cluster has admitted this member. @throws MicroclusterError with the last attempt's error */
   async send(signal: AbortSignal): Promise<void> {
-    const admission = await requestAdmission(this.deps, this.token, this.request, signal, {
-      beforeRequest: (certificate) => this.recordInJournal(certificate),
-      maybeAdmitted: (address, certificate) => this.recordContacted(address, certificate),
-    });
+    const admission = await this.requestAdmission(signal);
     for (const { address } of [admission.trusted_member, ...admission.cluster_members]) {
       this.recordContacted(address, admission.cluster_cert);
     }
@@ -78,6 +81,92 @@ export class JoinRequest {
     await withdraw(this.deps, addressees, this.request.name, timeLimit(WITHDRAWAL_TIMEOUT_MS));
   }
 
+  /**
+   * Tries the token's addresses in turn until one admits this member, and retries while the cluster is electing a
+   * leader or is busy with other joins. It stops after one round if no address is reachable, or if any member rejects the
+   * request. A rejection takes precedence over a partitioned member that reports no leader.
+   *
+   * @throws MicroclusterError with the status and message of the last failure
+   */
+  private async requestAdmission(signal: AbortSignal): Promise<TokenResponse> {
+    const { deps, token } = this;
+    const deadline = performance.now() + deps.args.timeouts.ready;
+    for (let failures = 0; ;) {
+      let last: Error | undefined;
+      const kinds = new Set<Outcome['kind']>();
+      for (const address of token.joinAddresses) {
+        const outcome = await this.requestAt(address, signal);
+        if (outcome.kind === 'admitted') return outcome.response;
+        failures += 1;
+        if (outcome.kind === 'rejected' || !kinds.has('rejected')) last = outcome.error;
+        kinds.add(outcome.kind);
+      }
+      const mayChange = kinds.has('busy') && !kinds.has('rejected');
+      if (!mayChange || performance.now() > deadline) {
+        const isUnreachable = kinds.size === 1 && kinds.has('failed');
+        const isElsewhere = isUnreachable && token.joinAddresses.every(isLoopback);
+        throw unsuccessful(
+          failures,
+          last,
+          isElsewhere ? `; ${explain(PROBLEMS.TOKEN_ONLY_LOOPBACK)}` : '',
+        );
+      }
+      await sleep(RETRY_PAUSE, { signal });
+    }
+  }
+
+  private async requestAt(address: string, signal: AbortSignal): Promise<Outcome> {
+    const { deps, token, request } = this;
+    const { identity, upgrades, args, logger } = deps;
+    let certificate: string;
+    const timeout = anySignal(signal, timeLimit(FETCH_TIMEOUT_MS));
+    try {
+      certificate = await fetchPeerCertificate(address, timeout, routeTo(address, args).via);
+    } catch (cause) {
+      signal.throwIfAborted();
+      const text = `Cannot connect to ${address}: ${explain(PROBLEMS.CONNECT_TIMEOUT)}`;
+      const error = timeout.aborted ? MicroclusterClientError.local('TIMEOUT', text) : cause;
+      logger.warn({ event: 'join-address-unreachable', address, error });
+      return { kind: 'failed', error: toError(error) };
+    }
+    requireFingerprint(token, certificate);
+    await this.recordInJournal(certificate);
+    const client = clientOf({ address, certificate }, deps);
+    try {
+      const response = await client.addMember(
+        {
+          name: request.name,
+          address: request.address,
+          certificate: identity.server.certificate,
+          role: '',
+          schema_internal_version: upgrades.versions.internal,
+          schema_external_version: upgrades.versions.external,
+          last_heartbeat: zeroTime(),
+          status: '',
+          extensions: [...upgrades.extensions],
+          secret: token.secret,
+          host_names: true,
+          compatibility: upgrades.compatibility && {
+            required_schema: upgrades.compatibility.requiredSchema,
+            optional_extensions: [...upgrades.compatibility.optionalExtensions],
+          },
+        },
+        { signal },
+      );
+      return { kind: 'admitted', response };
+    } catch (error) {
+      if (mayHaveTakenEffect(error)) this.recordContacted(address, certificate);
+      signal.throwIfAborted();
+      logger.warn({ event: 'join-refused', address, error });
+      const explained = explainRejectedHostName(request.address, error);
+      if (explained !== undefined) throw explained;
+      const kind = isClientError(error, 'REPLIED') ? 'rejected' : 'failed';
+      return { kind: isWorthRetrying(error) ? 'busy' : kind, error: toError(error) };
+    } finally {
+      await client.close();
+    }
+  }
+
   private async recordInJournal(certificate: string): Promise<void> {
     const { progress } = this.request;
     if (progress.record.asked !== undefined) return;
@@ -87,122 +176,6 @@ export class JoinRequest {
   private recordContacted(address: string, certificate: string): void {
     this.addressees.delete(address);
     this.addressees.set(address, { address, certificate });
-  }
-}
-
-/** Callbacks that record which members may have processed the request. */
-export interface AdmissionWatch {
-  /** Called before a request is sent. @param certificate the cluster's certificate, in PEM format */
-  beforeRequest(certificate: string): Promise<void>;
-  /** Called when the response from `address` was lost, so the request may have succeeded. */
-  maybeAdmitted(address: string, certificate: string): void;
-}
-
-/** The outcome of the request to one address. */
-type Outcome =
-  | { readonly kind: 'admitted'; readonly response: TokenResponse }
-  /** The cluster is reachable but cannot decide now, because its queue is full or it has no leader. */
-  | { readonly kind: 'busy'; readonly error: Error }
-  /** The request was rejected. Any other member would reject it too. */
-  | { readonly kind: 'rejected'; readonly error: Error }
-  /** The address is unreachable. */
-  | { readonly kind: 'failed'; readonly error: Error };
-
-/**
- * Tries the token's addresses in turn until one admits this member, and retries while the cluster is electing a leader
- * or is busy with other joins. It stops after one round if no address is reachable, or if any member rejects the
- * request. A rejection takes precedence over a partitioned member that reports no leader.
- *
- * @param watch is notified when the cluster may have processed the request
- * @throws MicroclusterError with the status and message of the last failure
- */
-export async function requestAdmission(
-  deps: JoinerDeps,
-  token: JoinToken,
-  request: { readonly name: string; readonly address: string },
-  signal: AbortSignal,
-  watch: AdmissionWatch,
-): Promise<TokenResponse> {
-  const deadline = performance.now() + deps.args.timeouts.ready;
-  for (let failures = 0; ;) {
-    let last: Error | undefined;
-    const kinds = new Set<Outcome['kind']>();
-    for (const address of token.joinAddresses) {
-      const outcome = await requestAt(deps, token, request, address, signal, watch);
-      if (outcome.kind === 'admitted') return outcome.response;
-      failures += 1;
-      if (outcome.kind === 'rejected' || !kinds.has('rejected')) last = outcome.error;
-      kinds.add(outcome.kind);
-    }
-    const mayChange = kinds.has('busy') && !kinds.has('rejected');
-    if (!mayChange || performance.now() > deadline) {
-      const isUnreachable = kinds.size === 1 && kinds.has('failed');
-      const isElsewhere = isUnreachable && token.joinAddresses.every(isLoopback);
-      throw unsuccessful(
-        failures,
-        last,
-        isElsewhere ? `; ${explain(PROBLEMS.TOKEN_ONLY_LOOPBACK)}` : '',
-      );
-    }
-    await sleep(RETRY_PAUSE, { signal });
-  }
-}
-
-async function requestAt(
-  deps: JoinerDeps,
-  token: JoinToken,
-  request: { readonly name: string; readonly address: string },
-  address: string,
-  signal: AbortSignal,
-  watch: AdmissionWatch,
-): Promise<Outcome> {
-  const { identity, upgrades, args, logger } = deps;
-  let certificate: string;
-  const timeout = anySignal(signal, timeLimit(FETCH_TIMEOUT_MS));
-  try {
-    certificate = await fetchPeerCertificate(address, timeout, routeTo(address, args).via);
-  } catch (cause) {
-    signal.throwIfAborted();
-    const text = `Cannot connect to ${address}: ${explain(PROBLEMS.CONNECT_TIMEOUT)}`;
-    const error = timeout.aborted ? MicroclusterClientError.local('TIMEOUT', text) : cause;
-    logger.warn({ event: 'join-address-unreachable', address, error });
-    return { kind: 'failed', error: toError(error) };
-  }
-  requireFingerprint(token, certificate);
-  await watch.beforeRequest(certificate);
-  const client = clientOf({ address, certificate }, deps);
-  try {
-    const response = await client.addMember(
-      {
-        name: request.name,
-        address: request.address,
-        certificate: identity.server.certificate,
-        role: '',
-        schema_internal_version: upgrades.versions.internal,
-        schema_external_version: upgrades.versions.external,
-        last_heartbeat: zeroTime(),
-        status: '',
-        extensions: [...upgrades.extensions],
-        secret: token.secret,
-        host_names: true,
-        compatibility: upgrades.compatibility && {
-          required_schema: upgrades.compatibility.requiredSchema,
-          optional_extensions: [...upgrades.compatibility.optionalExtensions],
-        },
-      },
-      { signal },
-    );
-    return { kind: 'admitted', response };
-  } catch (error) {
-    if (mayHaveTakenEffect(error)) watch.maybeAdmitted(address, certificate);
-    signal.throwIfAborted();
-    logger.warn({ event: 'join-refused', address, error });
-    const explained = explainRejectedHostName(request.address, error);
-    if (explained !== undefined) throw explained;
-    const kind = isClientError(error, 'REPLIED') ? 'rejected' : 'failed';
-    return { kind: isWorthRetrying(error) ? 'busy' : kind, error: toError(error) };
-  } finally {
-    await client.close();
   }
 }
 

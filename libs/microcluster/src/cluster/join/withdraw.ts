@@ -24,10 +24,7 @@ export interface WithdrawalAddressee {
 /** Creates a client for a member that is known only by address and certificate. The caller must close it. */
 export function clientOf(
   { address, certificate }: WithdrawalAddressee,
-  {
-    identity,
-    args,
-  }: Pick<WithdrawalDeps, 'args'> & { readonly identity: Pick<MemberIdentity, 'clientIdentity'> },
+  { identity, args }: Pick<WithdrawalDeps, 'identity' | 'args'>,
 ): MicroclusterClient {
   return new MicroclusterClient({
     address,
