@@ -52,6 +52,7 @@ export {
   voterCountFor,
 } from './app/roles/index.js';
 export { ForwardingConnection, ForwardingEngine } from './engine/forwarding-engine.js';
+export type { Statements } from './engine/forwarding-engine.js';
 export { observeEngine, type TransactionObserver } from './engine/observe-engine.js';
 export * from './client/sql/create-table.js';
 export * from './client/sql/sql-names.js';

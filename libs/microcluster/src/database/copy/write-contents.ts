@@ -8,7 +8,6 @@ import { readAhead } from './read-ahead.js';
 import {
   SEQUENCES,
   type ContentsRecord,
-  type HeaderField,
   type SchemaObject,
   type TableCounter,
   type TableRows,
@@ -46,6 +45,7 @@ export async function writeContents(
   const later: SchemaObject[] = [];
   const unlocked = new Map<string, () => Promise<void>>();
   let rows = 0;
+  const run = (sql: string): Promise<unknown> => connection.run(sql, [], options);
   const write = async (record: TableValues | TableRows): Promise<void> => {
     const { table, columns } = record;
     if (!unlocked.has(table)) {
@@ -55,13 +55,15 @@ export async function writeContents(
   };
   await ignoringChecks(connection, options, async () => {
     for await (const record of readAhead(records)) {
-      if (record.kind === 'header') await setHeaderField(connection, record, options);
+      if (record.kind === 'header') await run(`PRAGMA ${record.name} = ${record.value}`);
       else if (!isWanted(record.table)) continue;
       else if (record.kind === 'counter') counters.push(record);
       else if (record.kind !== 'object') await write(record);
       else if (record.type !== 'table') later.push(record);
       else {
-        await createTable(connection, record, present, options);
+        // A shadow table already exists, because its virtual table has created it. Delete its initial rows.
+        if (present.has(foldName(record.name))) await run(`DELETE FROM ${quoteName(record.name)}`);
+        else await create(connection, record, options);
         if (isVirtualTable(record)) present = await tableNames(connection, options);
         tables.push(record.name);
       }
@@ -132,20 +134,6 @@ async function tableNames(connection: AnyConnection, options: CallOptions): Prom
   return new Set(objects.filter(({ type }) => type === 'table').map(({ name }) => foldName(name)));
 }
 
-/** A shadow table already exists, because its virtual table has created it. Its initial rows are deleted. */
-async function createTable(
-  connection: AnyConnection,
-  table: SchemaObject,
-  present: ReadonlySet<string>,
-  options: CallOptions,
-): Promise<void> {
-  if (present.has(foldName(table.name))) {
-    await connection.run(`DELETE FROM ${quoteName(table.name)}`, [], options);
-  } else {
-    await create(connection, table, options);
-  }
-}
-
 async function create(
   connection: AnyConnection,
   object: SchemaObject,
@@ -197,12 +185,4 @@ export async function replaceCounters(
       options,
     );
   }
-}
-
-async function setHeaderField(
-  connection: AnyConnection,
-  { name, value }: HeaderField,
-  options: CallOptions,
-): Promise<void> {
-  await connection.run(`PRAGMA ${name} = ${value}`, [], options);
 }

@@ -8,13 +8,9 @@
 import { isDqliteError } from '@microcluster/dqlite';
 import type {
   SqlAcquireOptions,
-  SqlBatchOptions,
-  SqlBatchStatement,
   SqlCallOptions,
   SqlConnection,
   SqlEngine,
-  SqlParameter,
-  SqlResult,
   TransactionMode,
 } from '@microcluster/dqlite';
 import {
@@ -24,6 +20,7 @@ import {
   isMemoryShortage,
   OnDemandAsyncStorage,
   rejectedGrowth,
+  type Statements,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { TABLE_REGISTRY } from '../tables/table-registry.js';
@@ -71,21 +68,12 @@ class GuardedEngine extends ForwardingEngine {
     super(inner);
   }
 
-  override async run(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): Promise<SqlResult> {
-    requireRoomFor([{ sql }], noTransaction(), this.guards);
-    return super.run(sql, parameters, options).catch(explainShortage);
-  }
-
-  override async batch(
-    statements: readonly SqlBatchStatement[],
-    options?: SqlBatchOptions,
-  ): Promise<readonly SqlResult[]> {
+  protected override async intercept<T>(
+    statements: Statements,
+    send: () => Promise<T>,
+  ): Promise<T> {
     requireRoomFor(statements, noTransaction(), this.guards);
-    return super.batch(statements, options).catch(explainShortage);
+    return send().catch(explainShortage);
   }
 
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -114,24 +102,14 @@ class GuardedConnection extends ForwardingConnection {
     super(inner);
   }
 
-  override async run(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): Promise<SqlResult> {
+  protected override async intercept<T>(
+    statements: Statements,
+    send: () => Promise<T>,
+  ): Promise<T> {
     // The statement may be a BEGIN.
     if (!this.inTransaction) this.resetTransaction();
-    requireRoomFor([{ sql }], this.transaction, this.guards);
-    return super.run(sql, parameters, options).catch(explainShortage);
-  }
-
-  override async batch(
-    statements: readonly SqlBatchStatement[],
-    options?: SqlBatchOptions,
-  ): Promise<readonly SqlResult[]> {
-    if (!this.inTransaction) this.resetTransaction();
     requireRoomFor(statements, this.transaction, this.guards);
-    return super.batch(statements, options).catch(explainShortage);
+    return send().catch(explainShortage);
   }
 
   override commit(options?: SqlCallOptions): Promise<void> {
@@ -170,7 +148,7 @@ export function explainShortage(cause: unknown): never {
 
 /** @throws if a gate rejects one of the statements */
 function requireRoomFor(
-  statements: readonly { readonly sql: string }[],
+  statements: Statements,
   transaction: Transaction,
   { space, growth }: Guards,
 ): void {

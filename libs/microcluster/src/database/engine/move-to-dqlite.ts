@@ -8,7 +8,7 @@ import { isPresent, readIfPresent } from '../../state/file-presence.js';
 import { findDamage } from '../copy/find-damage.js';
 import { readContents } from '../copy/read-contents.js';
 import { writeContents } from '../copy/write-contents.js';
-import { withConnection } from '../sql/any-connection.js';
+import { withConnection, type CallOptions } from '../sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
 import { engineFile } from './recorded-engine.js';
 import { openStandaloneNode } from './standalone-node.js';
@@ -95,7 +95,7 @@ async function copy(original: SqlEngine, target: SqlEngine, signal: AbortSignal)
     await from.begin('deferred', options);
     await inBulkTransaction(target, signal, async (to) => {
       await writeContents(to, readContents(from, options), () => true, options);
-      await requireEqual(from, to, signal);
+      await requireEqual(from, to, options);
     });
   });
 }
@@ -104,12 +104,11 @@ async function copy(original: SqlEngine, target: SqlEngine, signal: AbortSignal)
 async function requireEqual(
   from: SqlConnection,
   to: SqlConnection,
-  signal: AbortSignal,
+  options: CallOptions,
 ): Promise<void> {
-  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const damage = await findDamage(to, options);
   if (damage !== undefined) throw differs(`it failed the integrity check: ${damage}`);
-  const [expected, found] = [await countsOf(from, signal), await countsOf(to, signal)];
+  const [expected, found] = [await countsOf(from, options), await countsOf(to, options)];
   for (const [table, count] of expected) {
     if (found.get(table) !== count)
       throw differs(`the table "${table}" has a different number of rows`);
@@ -118,9 +117,8 @@ async function requireEqual(
 
 async function countsOf(
   connection: SqlConnection,
-  signal: AbortSignal,
+  options: CallOptions,
 ): Promise<Map<string, number>> {
-  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const counts = new Map<string, number>();
   for await (const record of readContents(connection, options)) {
     if (record.kind === 'header') continue;

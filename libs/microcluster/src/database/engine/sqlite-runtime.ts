@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { SqliteEngine, type NodeInfo } from '@microcluster/dqlite';
+import { BOOTSTRAP_ID } from '@microcluster/dqlite/internal';
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -13,11 +14,6 @@ import type { SpaceGuard } from './space-guard.js';
 
 /** The database file in the database directory. */
 export const EMBEDDED_FILE = 'embedded.db';
-
-/**
- * The id of the only member. The bootstrap node of every cluster has this id (dqlite-protocol.md, "Files of a node").
- */
-const BOOTSTRAP_ID = 3_297_041_220_608_546_238n;
 
 /**
  * Checks that the member's database file exists. SQLite would silently create an empty one.

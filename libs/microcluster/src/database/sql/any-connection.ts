@@ -3,13 +3,7 @@ import type { SqlCallOptions, SqlParameter } from '@microcluster/dqlite';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
 /** The signal and deadline of one call. */
-export interface CallOptions {
-  readonly signal?: AbortSignal;
-  /** The timeout of the call. Default: the engine's. */
-  readonly deadlineMs?: number;
-  /** Returns values as they are stored, regardless of the declared column type. Default `false`. */
-  readonly asStored?: boolean;
-}
+export type CallOptions = Pick<SqlCallOptions, 'signal' | 'deadlineMs' | 'asStored'>;
 
 /** The result of one statement. */
 export interface AnyResult {

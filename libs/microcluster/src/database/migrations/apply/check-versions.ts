@@ -4,23 +4,11 @@
  */
 import { compareExtensions } from '../../../protocol/extensions.js';
 import { isZeroTime } from '../../../protocol/time.js';
-import { PENDING } from '../../tables/members-table.js';
+import { PENDING, type MemberRow } from '../../tables/members-table.js';
 import type { SchemaVersions } from '../../tables/schema-versions.js';
 
 /** A member's release, as recorded in its row of the member table. */
-export interface MemberRelease {
-  /** The row id. The member that bootstrapped the cluster has id 1, and ids are never reused. */
-  readonly id: number;
-  readonly name: string;
-  /** The role column. */
-  readonly role: string;
-  /** The time of the last successful heartbeat, or the zero time before the first. */
-  readonly heartbeat: Date;
-  readonly schemaInternal: number;
-  readonly schemaExternal: number;
-  /** `undefined` if the member has stored no list. */
-  readonly extensions: readonly string[] | undefined;
-}
+export type MemberRelease = Omit<MemberRow, 'address' | 'certificate'>;
 
 /** The schema versions and API extensions that a member's code supports. */
 export interface Release {

@@ -39,7 +39,10 @@ export async function withCopy<T>(
   // Kill the node on abort. Otherwise it would not stop until its current statement had finished.
   addAbortHandler(signal, copy.abandon);
   try {
-    await fill(copy.sql, records, signal);
+    await inBulkTransaction(copy.sql, signal, async (connection, callOptions) => {
+      await writeContents(connection, records, () => true, callOptions);
+      await removeSchemaGuard(connection, callOptions);
+    });
     if (name === 'dqlite') await awaitSnapshot(copy.sql, directory, signal);
     // This process has grown while it has copied the rows, which leaves less memory for the node.
     await copy.limitMemory?.(signal);
@@ -60,17 +63,6 @@ async function openEmpty(
   const sql = new SqliteEngine({ file: path.join(directory, 'copy.db') });
   await sql.open();
   return { sql, close: () => sql.close(), abandon: () => undefined };
-}
-
-async function fill(
-  sql: SqlEngine,
-  records: AsyncIterable<ContentsRecord>,
-  signal: AbortSignal,
-): Promise<void> {
-  await inBulkTransaction(sql, signal, async (connection, callOptions) => {
-    await writeContents(connection, records, () => true, callOptions);
-    await removeSchemaGuard(connection, callOptions);
-  });
 }
 
 /**
