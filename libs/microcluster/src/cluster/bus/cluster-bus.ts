@@ -81,12 +81,16 @@ export class ClusterBus {
     const member = recipientOf(to);
     const bytes = encodeData(topic, data);
     const from = this.deps.identity.name;
-    const settle = this.settlerOf({ topic, from }, onSettled);
+    const message = { topic, from };
+    // Run the caller's callback like a listener, so that it cannot interrupt the transport.
+    const settle = (droppedFor: readonly string[]): void => {
+      if (onSettled) defer(() => void this.call(message, () => onSettled(droppedFor)));
+    };
     if (member === from) settle([]);
     else this.deps.transport.send(topic, bytes, member, settle);
     if (to === 'all' || member === from) {
       // As on other members, a listener runs after `emit` has returned, and outside the sender's transaction.
-      inRootContext(() => queueMicrotask(() => this.deliver({ topic, from }, bytes)));
+      defer(() => this.deliver(message, bytes));
     }
   }
 
@@ -107,19 +111,6 @@ export class ClusterBus {
     };
   }
 
-  /** Runs the caller's callback like a listener, so that it cannot interrupt the transport. */
-  private settlerOf(
-    message: ClusterMessageInfo,
-    onSettled: EmitOptions['onSettled'],
-  ): (droppedFor: readonly string[]) => void {
-    return (droppedFor) => {
-      if (onSettled === undefined) return;
-      inRootContext(() =>
-        queueMicrotask(() => void this.call(message, () => onSettled(droppedFor))),
-      );
-    };
-  }
-
   private deliver(message: ClusterMessageInfo, bytes: Uint8Array): void {
     for (const listener of Array.from(this.listeners.get(message.topic) ?? [])) {
       void this.call(message, () => listener(decodeData(bytes), message));
@@ -133,6 +124,10 @@ export class ClusterBus {
       this.deps.logger.error({ event: 'cluster-message-listener-failed', ...message, error });
     }
   }
+}
+
+function defer(work: () => void): void {
+  inRootContext(() => queueMicrotask(work));
 }
 
 /** @throws TypeError unless `topic` is a valid topic */

@@ -30,15 +30,12 @@ export function describeWaiting(
     };
   }
   const isFounder = founders.some((founder) => founder.name === name);
-  const goal = {
-    former: 'Waiting for the cluster that this machine was a member of',
-    joinOnly: 'Waiting to join a cluster in join-only mode',
-    founder: 'Waiting to form or join a cluster',
-    other: `Waiting to join a cluster (${name} is not a founder)`,
-  };
-  let start = isFounder ? goal.founder : goal.other;
-  if (standing.kind === 'former') start = goal.former;
-  if (standing.kind === 'join-only') start = goal.joinOnly;
+  let start = isFounder
+    ? 'Waiting to form or join a cluster'
+    : `Waiting to join a cluster (${name} is not a founder)`;
+  if (standing.kind === 'former')
+    start = 'Waiting for the cluster that this machine was a member of';
+  if (standing.kind === 'join-only') start = 'Waiting to join a cluster in join-only mode';
   return summarize(
     start,
     obstacles.map((obstacle) => describeObstacle(self, obstacle)),

@@ -3,9 +3,8 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { performance } from '@microcluster/dqlite/internal/timers';
-import { trustedOf, type MembersTable } from '../../database/tables/members-table.js';
+import { trustedOf } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
-import type { TokensTable } from '../../database/tables/tokens-table.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
@@ -14,6 +13,7 @@ import type { ClusterClock } from '../clock/cluster-clock.js';
 import { runHookWithTimeout } from '../hooks/hook-timeout.js';
 import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import type { RoleChange } from '../hooks/lifecycle-hooks.js';
+import type { Tables } from '../records/core-tables.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { decideReceive, heartbeatError, type HeartbeatSender } from './decide-receive.js';
 import {
@@ -21,14 +21,12 @@ import {
   heartbeatInfoOf,
   newerSchema,
   roundError,
+  type RoundInput,
   type RoundMember,
 } from './decide-round.js';
 
 /** The core tables, bound to one connection or transaction. */
-export interface HeartbeatTables {
-  readonly members: MembersTable;
-  readonly tokens: TokensTable;
-}
+type HeartbeatTables = Pick<Tables, 'members' | 'tokens'>;
 
 /** Roles before and after a round, by member name. */
 type RoleChanges = ReadonlyMap<string, RoleChange>;
@@ -71,12 +69,7 @@ export interface HeartbeatDeps {
 }
 
 /** The trigger of a round, from the engine's periodic role check. */
-export interface RoundTrigger {
-  /** The leader's address according to the role check. */
-  readonly leaderAddress: string;
-  /** Roles by address. */
-  readonly roles: ReadonlyMap<string, string>;
-}
+export type RoundTrigger = Pick<RoundInput, 'leaderAddress' | 'roles'>;
 
 /** After this many missed heartbeats, a follower reads the member table itself. */
 const MISSED_HEARTBEATS = 3;

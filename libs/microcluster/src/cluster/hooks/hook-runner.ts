@@ -13,6 +13,8 @@ import type { HookContext, HookDetails, HookName } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 import { RunningHooks } from './running-hooks.js';
 
+type Hook = (...args: unknown[]) => void | Promise<void>;
+
 const keepAlive = (): void => undefined;
 
 /** These hooks start work that never ends, so they do not continue the trace of a bootstrap or join. */
@@ -50,32 +52,25 @@ export class HookRunner {
     const inTrace = span && trace.setSpan(ROOT_CONTEXT, span);
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
-      const call = (): Promise<void> => hook({ signal: context.signal, state }, ...details);
+      const call = async (): Promise<void> => hook({ signal: context.signal, state }, ...details);
       const run = (): Promise<void> =>
         this.running.track(name, () => this.hookGate.runWithPriority(call));
       await inRootContext(inTrace ? () => tracing.with(inTrace, run) : run);
     }
   }
 
-  private *hooks(name: HookName): Generator<(...args: unknown[]) => Promise<void>> {
+  private *hooks(name: HookName): Generator<Hook> {
     // No other member ever runs `postBootstrap`, so a witness that an operator bootstraps must.
     const runsAll = !this.args.witness || name === 'postBootstrap';
     const given: unknown = Reflect.get(this.args.hooks, name);
-    if (runsAll && typeof given === 'function') {
-      yield async (...args) => {
-        await Reflect.apply(given, this.args.hooks, args);
-      };
-    }
+    if (runsAll && typeof given === 'function') yield given.bind(this.args.hooks);
     const isActive = this.active.filter();
     for (const instance of providerInstances(this.discovery)) {
       if (runsAll || isActive(instance)) yield* this.decorated(instance, name);
     }
   }
 
-  private *decorated(
-    provider: object,
-    name: HookName,
-  ): Generator<(...args: unknown[]) => Promise<void>> {
+  private *decorated(provider: object, name: HookName): Generator<Hook> {
     const prototype: unknown = Object.getPrototypeOf(provider);
     if (typeof prototype !== 'object' || prototype === null) {
       return;
@@ -86,9 +81,7 @@ export class HookRunner {
         typeof method === 'function' &&
         [Reflect.getMetadata(HOOK_METADATA, method)].flat().includes(name)
       ) {
-        yield async (...args) => {
-          await Reflect.apply(method, provider, args);
-        };
+        yield method.bind(provider);
       }
     }
   }

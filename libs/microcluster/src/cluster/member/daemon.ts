@@ -204,7 +204,7 @@ export class Daemon implements DaemonView {
         await this.bringUp();
         if (this.databaseStatus().open) await this.startApplication();
       } else {
-        await this.openPreInitListener();
+        await this.deps.servers.openBeforeInit();
         this.transition({ type: 'uninitialised' });
         await this.openControlSocket();
       }
@@ -304,11 +304,6 @@ export class Daemon implements DaemonView {
     this.deps.servers.checkCoreAddress(address);
   }
 
-  /** Opens the listeners of an uninitialized daemon: the pre-init listener and the servers with `preInit`. */
-  async openPreInitListener(): Promise<void> {
-    await this.deps.servers.openBeforeInit();
-  }
-
   /**
    * Stops accepting connections on the pre-init listener. Its requests in flight finish.
    *
@@ -401,7 +396,7 @@ export class Daemon implements DaemonView {
       await forget();
       if (this.isShuttingDown()) return;
       this.transition({ type: 'wiped' });
-      await this.openPreInitListener();
+      await this.deps.servers.openBeforeInit();
     } catch (cause) {
       const failure = new MicroclusterError(
         'FAILED',

@@ -1,5 +1,4 @@
 /** The runtime resources of an initialized member: its network listener, its database and its data source. */
-import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { reuseWhile } from '@microcluster/dqlite/internal';
@@ -58,7 +57,8 @@ export class MemberRuntime {
 
   constructor(private readonly deps: RuntimeDeps) {
     deps.listeners.onDqliteSocket((socket, head) => {
-      this.acceptRaw(socket, head);
+      if (this.database === undefined) socket.destroy();
+      else this.database.acceptRaw(socket, head);
     });
   }
 
@@ -109,15 +109,6 @@ export class MemberRuntime {
 
   get isOpen(): boolean {
     return this.database !== undefined;
-  }
-
-  /** Passes a peer's inbound socket to the database, or closes it if there is no database. */
-  private acceptRaw(socket: Socket, head: Buffer): void {
-    if (this.database === undefined) {
-      socket.destroy();
-    } else {
-      this.database.acceptRaw(socket, head);
-    }
   }
 
   /** The listeners open before the database, because peers must be able to reach the node while it looks for a leader. */

@@ -4,7 +4,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
-import { canonicalAddress } from '../../protocol/address.js';
+import { sameAddress } from '../../protocol/address.js';
 
 /** The polling interval, in milliseconds. */
 const LEADER_POLL = 100;
@@ -13,11 +13,6 @@ const SUCCESSION_TIMEOUT_MS = 10_000;
 
 /** Returns the current leader's address, or `undefined` if there is no leader. */
 export type FindLeader = (signal: AbortSignal) => Promise<string | undefined>;
-
-/** Whether two addresses belong to the same member. */
-export function isSameMember(one: string, other: string): boolean {
-  return canonicalAddress(one) === canonicalAddress(other);
-}
 
 /**
  * Waits until a member other than `former` is the leader.
@@ -37,7 +32,7 @@ export async function leaderAfter(
   try {
     for (;;) {
       const leader = await findLeader(either);
-      if (leader !== undefined && !isSameMember(leader, former)) return leader;
+      if (leader !== undefined && !sameAddress(leader, former)) return leader;
       await sleep(LEADER_POLL, { signal: either });
     }
   } catch (error) {
@@ -67,7 +62,7 @@ export async function callLeader<T>(
   } catch (error) {
     if (!isClientError(error, 'REPLIED') || error.status !== 503) throw error;
     const now = await findLeader().catch(() => undefined);
-    if (now === undefined || isSameMember(now, leader)) throw error;
+    if (now === undefined || sameAddress(now, leader)) throw error;
     return call(now);
   }
 }

@@ -6,6 +6,7 @@ import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader, REMOVAL_NEEDS_QUORUM } from '../../errors/no-leader.js';
+import { sameAddress } from '../../protocol/address.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
@@ -20,7 +21,7 @@ import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import type { UpgradeNotices } from '../upgrade/upgrade-notices.js';
 import { decideRemoval, type RemovalDecision, type RemovalTarget } from './decide-removal.js';
 import { checkWaitingRemoval } from './decide-waiting-removal.js';
-import { callLeader, isSameMember, leaderAfter } from './next-leader.js';
+import { callLeader, leaderAfter } from './next-leader.js';
 import type { PendingResponses } from './pending-responses.js';
 import type { RemovalCallsDeps } from './removal-calls.js';
 import { RemovalQueue } from './removal-queue.js';
@@ -96,7 +97,7 @@ export class Removal {
     const { opened } = runtime;
     let leader = await this.leader(this.stepSignal());
     let remaining = request;
-    if (isSameMember(leader, identity.address)) {
+    if (sameAddress(leader, identity.address)) {
       const outcome = await this.removals.run(request, (signal) =>
         this.lead({ ...request, signal }),
       );
@@ -178,7 +179,7 @@ export class Removal {
     const signal = this.stepSignal();
     // Check the leader again. The previous operation may have transferred leadership to a member that is now removing
     // this one.
-    if (!isSameMember(await this.leader(signal), identity.address)) return 'stepped-down';
+    if (!sameAddress(await this.leader(signal), identity.address)) return 'stepped-down';
     const isWaiting = !daemon.databaseStatus().open;
     const decision = await this.decide({ ...request, signal });
     switch (decision.kind) {
