@@ -5,7 +5,6 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { TestNetwork, type Slowness } from '../network/index.js';
 import { holdRealImmediates } from '../real-immediates.js';
 import { makeTemporaryDirectory } from '../temporary-directory.js';
-import { ClusterFaults } from './cluster-faults.js';
 import { ClusterFiles } from './cluster-files.js';
 import type { ClusterMember } from './cluster-member.js';
 import { eventually } from './eventually.js';
@@ -48,7 +47,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   private constructor(
     readonly members: readonly M[],
     private readonly config: Record<string, string>,
-    private readonly faults: ClusterFaults,
+    private readonly network: TestNetwork | undefined,
     private readonly files: ClusterFiles,
   ) {}
 
@@ -103,9 +102,8 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
         ? await TestNetwork.between(plans.map(({ address }) => address))
         : undefined;
     const members = plans.map((plan) => createMember(plan, network));
-    const faults = new ClusterFaults(members, network);
     const files = new ClusterFiles(directory, members);
-    const cluster = new TestCluster(members, { ...config }, faults, files);
+    const cluster = new TestCluster(members, { ...config }, network, files);
     try {
       await Promise.all(members.map((member) => member.start()));
       if (form) await cluster.form(limitMs);
@@ -275,12 +273,16 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
    * application continues to run.
    */
   pause(number: number): void {
-    this.faults.pause(this.member(number));
+    const member = this.member(number);
+    const network = member.standsStillAlone ? undefined : this.requireNetwork('pause');
+    member.pause();
+    network?.disconnect(number);
   }
 
   /** Resumes a paused member. Idempotent. */
   resume(number: number): void {
-    this.faults.resume(this.member(number));
+    this.member(number).resume();
+    this.network?.connect(number);
   }
 
   /**
@@ -288,17 +290,30 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
    * connection is closed, as on a network that drops packets. A member that is in no group is isolated.
    */
   partition(...groups: readonly (readonly number[])[]): void {
-    this.faults.partition(groups);
+    const network = this.requireNetwork('partition');
+    const numbers = groups.flat();
+    const unknown = numbers.find((number) => !this.members.some((m) => m.number === number));
+    if (unknown !== undefined)
+      throw new RangeError(`Cannot partition member ${unknown}, because it does not exist`);
+    if (new Set(numbers).size < numbers.length) {
+      throw new RangeError('A member can be in only one group of a partition');
+    }
+    network.partition(groups);
   }
 
   /** Ends all partitions and delays, and delivers the data that was held. Idempotent. */
   heal(): void {
-    this.faults.heal();
+    this.requireNetwork('heal').heal();
   }
 
   /** Delays all traffic between a member and the others. Pass `{ delayMs: 0 }` to remove the delay. */
   slow(number: number, slowness: Slowness): void {
-    this.faults.slow(this.member(number), slowness);
+    const member = this.member(number);
+    const { delayMs, jitterMs = 0 } = slowness;
+    if (!(delayMs >= 0 && jitterMs >= 0)) {
+      throw new RangeError('The delay and jitter must be at least 0 ms');
+    }
+    this.requireNetwork('slow').slow(member.number, slowness);
   }
 
   /** Kills all members. Removes the logs and state unless something has failed. Idempotent. */
@@ -310,6 +325,13 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  private requireNetwork(what: string): TestNetwork {
+    if (this.network !== undefined) return this.network;
+    throw new Error(
+      `${what}() needs a network between the members. Create the cluster with { network: true }`,
+    );
   }
 
   private async form(limitMs: number): Promise<void> {
@@ -330,7 +352,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
 
   private async end(): Promise<void> {
     const ends = await Promise.allSettled(this.members.map((member) => member.close()));
-    await this.faults.close();
+    await this.network?.close();
     await this.files.close();
     const failures = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []));
     if (failures.length > 0) {

@@ -3,6 +3,7 @@ import { once, setMaxListeners } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { Transform, type TransformCallback } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { callbackify } from 'node:util';
 import { LinkState } from './link-state.js';
 
 /** The maximum number of bytes in flight in one direction of a connection. */
@@ -87,11 +88,11 @@ class DelayedStream extends Transform {
     // The error is reported by the next chunk that awaits this promise, or when the stream ends.
     this.last.catch(() => undefined);
     if (this.inFlight < IN_FLIGHT_BYTES) done();
-    else void reported(this.last, done);
+    else callbackify(() => this.last)(done);
   }
 
   override _flush(done: TransformCallback): void {
-    void reported(this.waitInOrder(this.last, this.state.dueTime()), done);
+    callbackify(() => this.waitInOrder(this.last, this.state.dueTime()))(done);
   }
 
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
@@ -109,13 +110,4 @@ class DelayedStream extends Transform {
     await before;
     await this.state.waitUntilDue(due, this.closing.signal);
   }
-}
-
-/** Passes the result of `operation` to a stream callback. */
-async function reported(operation: Promise<void>, done: TransformCallback): Promise<void> {
-  const failure = await operation.then(
-    () => null,
-    (error: unknown) => (error instanceof Error ? error : new Error(String(error))),
-  );
-  done(failure);
 }

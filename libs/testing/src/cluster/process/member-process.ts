@@ -44,7 +44,14 @@ export class MemberProcess {
     this.child.on('message', (value: unknown) => {
       this.receive(parseFromMember(value, 'message')).catch(this.onStarted);
     });
-    this.begin();
+    const { plan, application, daemon, routes = {} } = launch;
+    this.send({
+      type: 'start',
+      plan,
+      application: exportsOf(application),
+      daemon: daemon(),
+      routes,
+    });
   }
 
   /** `undefined` if the process could not be spawned. */
@@ -84,17 +91,6 @@ export class MemberProcess {
       const code = types.isNativeError(error) && 'code' in error && error.code;
       if (code !== 'ESRCH' && code !== 'EPERM') throw error;
     }
-  }
-
-  private begin(): void {
-    const { plan, application, daemon, routes = {} } = this.launch;
-    this.send({
-      type: 'start',
-      plan,
-      application: exportsOf(application),
-      daemon: daemon(),
-      routes,
-    });
   }
 
   private async receive(message: FromMember): Promise<void> {

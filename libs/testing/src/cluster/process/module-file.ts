@@ -68,10 +68,10 @@ export async function importModule({ url, module, override, configure }: ModuleE
   };
   const found = exported[module];
   if (!isMemberModule(found)) throw missing('module', module);
-  const functionNamed = <F extends (...args: never[]) => unknown>(name: string): F => {
-    const value = exported[name];
-    if (!isFunction<F>(value)) throw missing('function', name);
-    return value;
+  // The signature cannot be checked at run time, so the test is trusted to name the right function.
+  const functionNamed = <F>(name: string): F => {
+    if (typeof exported[name] !== 'function') throw missing('function', name);
+    return exported[name] as F;
   };
   return {
     module: found,
@@ -84,9 +84,4 @@ export async function importModule({ url, module, override, configure }: ModuleE
 function isMemberModule(value: unknown): value is MemberModule {
   const isDynamic = typeof value === 'object' && value !== null && 'module' in value;
   return typeof value === 'function' || isDynamic;
-}
-
-/** The signature cannot be checked at run time, so the test is trusted to name the right function. */
-function isFunction<F extends (...args: never[]) => unknown>(value: unknown): value is F {
-  return typeof value === 'function';
 }
