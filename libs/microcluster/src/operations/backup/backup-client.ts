@@ -182,20 +182,13 @@ async function writeBackup(
     const { takeOfflineBackup } = await loadOnDemand(() => import('./offline-backup.js'));
     return takeOfflineBackup(stateDir, file, '', signal);
   }
-  if (response.status !== 200) throw await errorFromResponse(response);
-  const { writeBackupFile } = await loadOnDemand(() => import('./write-backup-file.js'));
-  return writeBackupFile(file, response.body, signal);
-}
-
-async function errorFromResponse({ status, statusText, body }: RawReply): Promise<unknown> {
-  const text = await textOf(body);
-  try {
-    readEnvelope({ status, statusText, text }, PATH);
-  } catch (error) {
-    return error;
+  const { status, statusText, body } = response;
+  if (status !== 200) {
+    // Throws the daemon's error, if the response has one.
+    readEnvelope({ status, statusText, text: await textOf(body) }, PATH);
+    const text = `${PATH} responded with status ${status} but no error`;
+    throw MicroclusterClientError.local('BAD_REPLY', text);
   }
-  return MicroclusterClientError.local(
-    'BAD_REPLY',
-    `${PATH} responded with status ${status} but no error`,
-  );
+  const { writeBackupFile } = await loadOnDemand(() => import('./write-backup-file.js'));
+  return writeBackupFile(file, body, signal);
 }

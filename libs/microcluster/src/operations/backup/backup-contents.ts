@@ -38,19 +38,18 @@ export async function* backupContents(
     return;
   }
   const { exact = false } = await readSqliteHeader(file);
-  let close: () => Promise<void> = () => Promise.resolve();
+  let database: FileDatabase | undefined;
   try {
-    const opened = await openFileDatabase(engine, file, 'read');
-    ({ close } = opened);
+    database = await openFileDatabase(engine, file, 'read');
     const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
-    for await (const record of readContents(opened.connection, options)) {
+    for await (const record of readContents(database.connection, options)) {
       // Omit an older backup's header, whose fields are zero regardless of their values in the database.
       if (exact || record.kind !== 'header') yield record;
     }
   } catch (cause) {
     throw isDqliteError(cause, 'SQL') ? invalidBackupError(source, cause) : cause;
   } finally {
-    await close();
+    await database?.close();
   }
 }
 

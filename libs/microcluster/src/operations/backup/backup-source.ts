@@ -1,8 +1,10 @@
 /** Turns the backup that an operator names into a plain local file, by downloading and decrypting it if necessary. */
 import { randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import type { Decrypter } from 'age-encryption';
@@ -76,12 +78,7 @@ async function needsCopy(file: string): Promise<boolean> {
   if (status.isDirectory()) throw notOneBackup(file);
   // The verification explains what is wrong with anything else.
   if (!status.isFile()) return status.isFIFO();
-  const handle = await open(file);
-  try {
-    return encodingOf((await handle.read(Buffer.alloc(HEAD_BYTES))).buffer) !== 'plain';
-  } finally {
-    await handle.close();
-  }
+  return encodingOf(await buffer(createReadStream(file, { end: HEAD_BYTES - 1 }))) !== 'plain';
 }
 
 function encodingOf(head: Uint8Array): 'age' | 'armor' | 'plain' {

@@ -1,6 +1,6 @@
 /** Backup format version 2: a SQLite database followed by two JSON lines. SQLite ignores data after the last page. */
 import { createHash } from 'node:crypto';
-import { open, type FileHandle } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { pipeline, Transform, type Readable } from 'node:stream';
 import { endSchema, headerSchema, invalidBackupError, type BackupHeader } from './backup-format.js';
 
@@ -81,7 +81,9 @@ async function readTrailer(file: string): Promise<Trailer> {
   const handle = await open(file);
   try {
     const { size } = await handle.stat();
-    const bytes = await readLast(handle, size);
+    const length = Math.min(size, MAX_TRAILER_BYTES);
+    const { bytesRead, buffer } = await handle.read(Buffer.alloc(length), 0, length, size - length);
+    const bytes = buffer.subarray(0, bytesRead);
     const last = bytes.lastIndexOf(NEWLINE, -2) + 1;
     const first = bytes.lastIndexOf(NEWLINE, last - 2) + 1;
     const end = endSchema.safeParse(jsonOf(bytes.subarray(last)));
@@ -96,12 +98,6 @@ async function readTrailer(file: string): Promise<Trailer> {
   } finally {
     await handle.close();
   }
-}
-
-async function readLast(handle: FileHandle, size: number): Promise<Buffer> {
-  const length = Math.min(size, MAX_TRAILER_BYTES);
-  const { bytesRead, buffer } = await handle.read(Buffer.alloc(length), 0, length, size - length);
-  return buffer.subarray(0, bytesRead);
 }
 
 function jsonOf(bytes: Buffer): unknown {

@@ -10,9 +10,9 @@ import { parseScheduledName } from './decide-schedule.js';
 import type { BackupStorage } from './storage/backup-storage.js';
 import { DirectoryStorage } from './storage/directory-storage.js';
 
-/** An error lists at most this many owners. */
 /** How far the clock of a member may be ahead of this machine's, in milliseconds. */
 const MAX_CLOCK_SKEW_MS = 3_600_000;
+/** An error lists at most this many owners. */
 const MAX_CHOICES = 10;
 
 /** Options for reading from a directory or from S3. */

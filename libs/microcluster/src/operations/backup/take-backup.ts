@@ -15,12 +15,7 @@ import { readContents } from '../../database/copy/read-contents.js';
 import { TABLE_REGISTRY, type TableRegistry } from '../../database/tables/table-registry.js';
 import { migrationHistory } from '../../database/migrations/apply/migration-order.js';
 import { writeContents } from '../../database/copy/write-contents.js';
-import {
-  executorOn,
-  type AnyConnection,
-  type CallOptions,
-  withConnection,
-} from '../../database/sql/any-connection.js';
+import { executorOn, withConnection } from '../../database/sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable, storedFeatureSchema } from '../../database/tables/features-table.js';
@@ -122,7 +117,10 @@ async function copyInto(
         readContents(from, options),
         TABLE_REGISTRY.with(features),
       );
-      await fill(to.connection, records, options);
+      await to.connection.run('PRAGMA foreign_keys = OFF', [], options);
+      await to.connection.begin('immediate', options);
+      await writeContents(to.connection, records, () => true, options);
+      await to.connection.commit(options);
       const { application, member } = source;
       const format = 'microcluster-backup';
       return {
@@ -140,17 +138,6 @@ async function copyInto(
       await to.close();
     }
   });
-}
-
-async function fill(
-  connection: AnyConnection,
-  records: AsyncIterable<ContentsRecord>,
-  options: CallOptions,
-): Promise<void> {
-  await connection.run('PRAGMA foreign_keys = OFF', [], options);
-  await connection.begin('immediate', options);
-  await writeContents(connection, records, () => true, options);
-  await connection.commit(options);
 }
 
 async function* withoutExcludedRows(

@@ -31,13 +31,12 @@ export async function findProgram(
 ): Promise<string> {
   const folders = [...(environment['PATH']?.split(path.delimiter) ?? []), ...SYSTEM_FOLDERS];
   for (const file of folders.filter(path.isAbsolute).map((folder) => path.join(folder, name))) {
-    if (
-      await access(file, constants.X_OK).then(
-        () => true,
-        () => false,
-      )
-    )
+    try {
+      await access(file, constants.X_OK);
       return file;
+    } catch {
+      // Try the next folder.
+    }
   }
   throw new InvalidValueError(
     `The virtual address needs the program ${name}; install it, for example with: apt-get install ${inPackage}`,
