@@ -48,20 +48,19 @@ export function describeError(error: unknown): ErrorReport {
   if (hasUnknownOutcome(error)) {
     return { status: 500, text: textOf(error), code: UNKNOWN, reason: UNKNOWN, isDefect: false };
   }
-  const known = firstKnown(error);
-  if (known === undefined) {
-    const hasUsefulMessage = error instanceof Error && !PROGRAMMING_ERRORS.has(error.name);
-    return { status: 500, text: hasUsefulMessage ? error.message : DEFECT_TEXT, isDefect: true };
+  for (const cause of causesOf(error)) {
+    const known = classify(cause);
+    if (known === undefined) continue;
+    return {
+      ...known,
+      text: cause === error ? known.text : textOf(error),
+      ...reasonOf(error),
+      ...fieldOf(error),
+      isDefect: false,
+    };
   }
-  const outermost = known.depth === 0 ? known.text : textOf(error);
-  return {
-    status: known.status,
-    text: outermost,
-    ...(known.code !== undefined && { code: known.code }),
-    ...reasonOf(error),
-    ...fieldOf(error),
-    isDefect: false,
-  };
+  const hasUsefulMessage = error instanceof Error && !PROGRAMMING_ERRORS.has(error.name);
+  return { status: 500, text: hasUsefulMessage ? error.message : DEFECT_TEXT, isDefect: true };
 }
 
 /** The HTTP status for `error`. It is 500 for an unexpected error. */
@@ -107,24 +106,9 @@ function fieldOf(error: unknown): { readonly field?: string } {
   return field === undefined ? {} : { field };
 }
 
-interface KnownError {
-  readonly status: number;
-  readonly text: string;
-  readonly code?: string;
-  readonly depth: number;
-}
+type KnownError = Pick<ErrorReport, 'status' | 'text' | 'code'>;
 
-function firstKnown(error: unknown): KnownError | undefined {
-  let depth = 0;
-  for (const cause of causesOf(error)) {
-    const known = classify(cause);
-    if (known !== undefined) return { ...known, depth };
-    depth += 1;
-  }
-  return undefined;
-}
-
-function classify(error: unknown): Omit<KnownError, 'depth'> | undefined {
+function classify(error: unknown): KnownError | undefined {
   if (isMicroclusterError(error)) {
     return { status: error.status, text: error.message, code: error.code };
   }
@@ -157,7 +141,7 @@ export function isDatabaseError(error: unknown): error is Error {
 }
 
 /** Recognizes library errors by name or code, because their classes may come from another copy of the library. */
-function classifyByShape(error: Error): Omit<KnownError, 'depth'> | undefined {
+function classifyByShape(error: Error): KnownError | undefined {
   switch (error.name) {
     case 'EntityNotFoundError':
       return { status: 404, text: textOf(error), code: 'RECORD_NOT_FOUND' };

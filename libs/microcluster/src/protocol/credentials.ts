@@ -9,7 +9,7 @@ export const TICKETS_PATH = '/core/1.0/tickets';
 /** The longest explicit lifetime of an API token: 100 years. */
 const MAX_LIFETIME_SECONDS = 100 * 365 * 86_400;
 
-const text = z.string({ error: 'must be a string' });
+export const text = z.string({ error: 'must be a string' });
 const time = z.iso.datetime();
 export const scopesSchema = z
   .array(text.max(100, 'must have at most 100 characters'), {

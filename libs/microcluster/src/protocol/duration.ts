@@ -1,11 +1,8 @@
 /** Durations, which are integer nanoseconds on the wire (protocol.md, "Data types"). */
 
-const MAX = 2n ** 63n - 1n;
-const MIN = -(2n ** 63n);
-
 /** Whether `value` fits the protocol's signed 64-bit duration. */
 export function isDuration(value: bigint): boolean {
-  return value >= MIN && value <= MAX;
+  return BigInt.asIntN(64, value) === value;
 }
 
 /** Converts milliseconds to a duration, rounded to whole nanoseconds. */

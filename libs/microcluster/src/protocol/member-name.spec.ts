@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nameFault, parseMemberName, parseServerName, parseTokenName } from './member-name.js';
+import { nameFault, parseMemberName, parseName } from './member-name.js';
 
 const label63 = 'a'.repeat(63);
 
@@ -39,8 +39,8 @@ describe('names', () => {
     expect(() => parseMemberName('c_1')).toThrow(
       'Cluster member name "c_1" is not a valid FQDN: Name can only contain alphanumeric and hyphen characters',
     );
-    expect(() => parseTokenName('1')).toThrow('Token name "1" is not a valid FQDN:');
-    expect(() => parseServerName('1')).toThrow('Server name "1" is not a valid FQDN:');
+    expect(() => parseName('Token', '1')).toThrow('Token name "1" is not a valid FQDN:');
+    expect(() => parseName('Server', '1')).toThrow('Server name "1" is not a valid FQDN:');
   });
 
   it('accepts no name that allows path traversal', () => {

@@ -37,16 +37,6 @@ export function parseMemberName(name: string): string {
   return parseName('Cluster member', name);
 }
 
-/** {@link parseName} for a token. */
-export function parseTokenName(name: string): string {
-  return parseName('Token', name);
-}
-
-/** {@link parseName} for an additional server. */
-export function parseServerName(name: string): string {
-  return parseName('Server', name);
-}
-
 function labelFault(label: string): string | undefined {
   if (label.length < 1 || label.length > 63) return 'Name must be 1-63 characters long';
   if (label.startsWith('-')) return 'Name must not start with "-" character';

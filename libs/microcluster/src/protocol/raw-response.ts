@@ -27,12 +27,8 @@ export function errorHeaders({
 const MAX_UNREAD_BODY = 16 * 1024 * 1024;
 
 /** Sends a success envelope. Does nothing if the response has already started. */
-export function respondWithSuccess(
-  response: ServerResponse,
-  metadata: unknown,
-  status = 200,
-): void {
-  respond(response, status, successEnvelope(metadata, status));
+export function respondWithSuccess(response: ServerResponse, metadata: unknown): void {
+  respond(response, 200, successEnvelope(metadata));
 }
 
 /** Sends the error envelope for `error`, and returns its report. */

@@ -1,11 +1,9 @@
 /** The wire format of the reset of an only member (protocol.md, "Reset"). */
 import { z } from 'zod';
-import { onlyFields } from './credentials.js';
+import { onlyFields, text } from './credentials.js';
 import { setupLinkSchema } from './setup.js';
 
 export const RESET_PATH = '/core/control/reset';
-
-const text = z.string({ error: 'must be a string' });
 
 export const resetRequestSchema = onlyFields({
   /** The name of the member, as a confirmation. */

@@ -36,15 +36,14 @@ export const durationSchema = z
 
 /** An RFC 3339 time in JSON, a `Date` here. */
 export const timeSchema = z.codec(text, z.date(), {
-  decode: (value, context) => parseOrAddIssue(context, value, () => parseTime(value)) ?? z.NEVER,
+  decode: (value, context) => parseOrAddIssue(context, value, () => parseTime(value)),
   encode: formatTime,
 });
 
 /** An `ip:port` or `host:port` address in canonical form, or the empty string. */
 export const addressSchema = z
   .codec(text, text, {
-    decode: (value, context) =>
-      parseOrAddIssue(context, value, () => canonicalAddress(value)) ?? z.NEVER,
+    decode: (value, context) => parseOrAddIssue(context, value, () => canonicalAddress(value)),
     encode: (address) => address,
   })
   .default('');
@@ -55,9 +54,9 @@ export const listenAddressSchema = z
     decode: (value, context) =>
       value === ''
         ? ''
-        : (parseOrAddIssue(context, value, () =>
+        : parseOrAddIssue(context, value, () =>
             Address.parse(value, { defaultPort: DEFAULT_PORT, literal: true }).toString(),
-          ) ?? z.NEVER),
+          ),
     encode: (address) => address,
   })
   .default('');
@@ -121,18 +120,14 @@ export function encodeExtensions(extensions: readonly string[]): string | string
   return extensions.length === 1 && first !== undefined ? first : [...extensions];
 }
 
-/** Runs a parser. If it throws an {@link InvalidValueError}, adds a Zod issue and returns `undefined`. */
-function parseOrAddIssue<T>(
-  context: z.core.ParsePayload,
-  input: unknown,
-  parse: () => T,
-): T | undefined {
+/** Runs a parser. If it throws an {@link InvalidValueError}, adds a Zod issue, which fails the parse. */
+function parseOrAddIssue<T>(context: z.core.ParsePayload, input: unknown, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
     if (!isInvalidValueError(error)) throw error;
     context.issues.push({ code: 'custom', input, message: error.message });
-    return undefined;
+    return z.NEVER;
   }
 }
 

@@ -1,12 +1,10 @@
 /** The wire formats of the setup page (protocol.md, "Setup"). */
 import { z } from 'zod';
-import { onlyFields } from './credentials.js';
+import { onlyFields, text } from './credentials.js';
 import { userRequestSchema } from './users.js';
 
 export const SETUP_PATH = '/core/1.0/setup';
 export const SETUP_LINK_PATH = '/core/control/setup-link';
-
-const text = z.string({ error: 'must be a string' });
 
 export const setupLinkSchema = z.object({
   /** `null` unless the setup is open. */

@@ -38,28 +38,20 @@ export function parseTime(text: string): Date {
   const match = RFC_3339.exec(text);
   if (match === null) throw invalid();
   const [, day = '', clock = '', fraction = '', zone = ''] = match;
-  const utc = new Date(`${day}T${clock}.${fraction.padEnd(3, '0').slice(0, 3)}Z`);
+  const local = `${day}T${clock}.${fraction.padEnd(3, '0').slice(0, 3)}`;
+  const utc = new Date(`${local}Z`);
   // `Date` rolls 30 February over to March and 24:00 to the next day; the wire format has no such times.
   if (Number.isNaN(utc.getTime()) || utc.toISOString().slice(0, 19) !== `${day}T${clock}`) {
     throw invalid();
   }
-  const offset = zoneOffset(zone);
-  if (offset === undefined) throw invalid();
-  const time = new Date(utc.getTime() - offset);
-  if (time.getUTCFullYear() < 0 || time.getUTCFullYear() > 9_999) throw invalid();
+  const time = new Date(`${local}${zone.toUpperCase()}`);
+  // The year is NaN if the zone does not exist.
+  const year = time.getUTCFullYear();
+  if (!(year >= 0 && year <= 9_999)) throw invalid();
   return time;
 }
 
 /** The RFC 3339 text that Go would write: UTC, no trailing zeros in the fraction. */
 export function formatTime(time: Date): string {
   return time.toISOString().replace(/\.?0*Z$/, 'Z');
-}
-
-/** Milliseconds to subtract, or undefined when the zone does not exist. */
-function zoneOffset(zone: string): number | undefined {
-  if (zone === 'Z' || zone === 'z') return 0;
-  const hours = Number(zone.slice(1, 3));
-  const minutes = Number(zone.slice(4, 6));
-  if (hours > 23 || minutes > 59) return undefined;
-  return (zone.startsWith('-') ? -1 : 1) * (hours * 60 + minutes) * 60_000;
 }

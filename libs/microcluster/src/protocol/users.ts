@@ -1,11 +1,10 @@
 /** The wire formats of the built-in users (protocol.md, "Users"). */
 import { z } from 'zod';
-import { onlyFields, scopesSchema } from './credentials.js';
+import { onlyFields, scopesSchema, text } from './credentials.js';
 
 export const USERS_PATH = '/core/1.0/users';
 export const OWN_PASSWORD_PATH = '/core/1.0/sessions/current/password';
 
-const text = z.string({ error: 'must be a string' });
 /** The rules for a new password are stricter, and `password-rules.ts` explains them to the user. */
 const password = text.max(1_000, 'must have at most 1000 characters');
 

@@ -1,16 +1,13 @@
 /** The wire formats of the cluster's virtual address (protocol.md, "Virtual address"). */
 import { z } from 'zod';
-import { onlyFields } from './credentials.js';
+import { onlyFields, text } from './credentials.js';
 
 export const VIRTUAL_ADDRESS_PATH = '/core/1.0/virtual-address';
 export const ADDRESS_CHECK_PATH = '/core/internal/virtual-address/check';
 export const ADDRESS_REFRESH_PATH = '/core/internal/virtual-address/refresh';
 
 export const virtualAddressRequestSchema = onlyFields({
-  address: z
-    .string({ error: 'must be a string' })
-    .trim()
-    .max(100, 'must have at most 100 characters'),
+  address: text.trim().max(100, 'must have at most 100 characters'),
 });
 
 export const clusterVirtualAddressSchema = z.object({

@@ -15,7 +15,7 @@ import { CLUSTER_LISTENERS } from '../../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { millisecondsOf } from '../../protocol/duration.js';
 import { generateTokenSecret } from '../../protocol/join-token.js';
-import { parseTokenName } from '../../protocol/member-name.js';
+import { parseName } from '../../protocol/member-name.js';
 import { encodeValue, parseValue } from '../../protocol/parse-body.js';
 import { tokenRecordsSchema, tokenRequestSchema } from '../../protocol/schemas.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
@@ -48,7 +48,7 @@ export class TokensEndpoints {
   })
   async issue({ body, actor, signal, audit }: CoreRequest): Promise<string> {
     const request = parseValue(tokenRequestSchema, body, 'TokenRequest');
-    const name = parseTokenName(request.name);
+    const name = parseName('Token', request.name);
     audit({ target: name });
     if (this.runtime.opened.name !== 'dqlite') {
       throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});

@@ -49,7 +49,7 @@ export function envelopeFor(reply: FastifyReply, body: unknown): string {
 export function sendEnvelope(reply: FastifyReply, text: string): FastifyReply {
   reply.header('content-type', ENVELOPE_CONTENT_TYPE);
   // Set a serializer, so that Fastify does not change the Content-Type.
-  return reply.serializer(identity).send(text);
+  return reply.serializer(String).send(text);
 }
 
 /** Makes Fastify serialize `payload` in the envelope, if the route uses one. This covers handlers that use `@Res()`. */
@@ -62,10 +62,6 @@ export function serializeInEnvelope(
   const text = envelopeFor(reply, payload);
   reply.header('content-type', ENVELOPE_CONTENT_TYPE);
   reply.serializer(() => text);
-}
-
-function identity(text: string): string {
-  return text;
 }
 
 /** Sends an error in the envelope, or in Nest's format if the route does not use the envelope. */

@@ -3,7 +3,7 @@ import type { Type } from '@nestjs/common';
 import { requestMethodOf } from '../../compat/nest/route-metadata.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSocketPath } from '../../protocol/address.js';
-import { parseServerName } from '../../protocol/member-name.js';
+import { parseName } from '../../protocol/member-name.js';
 import type { ServerArgs } from '../../settings/daemon-settings.js';
 import { placementOn } from '../access/access-metadata.js';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
@@ -46,7 +46,7 @@ export function declareServers(
 }
 
 function declare(name: string, server: ServerArgs, controllers: readonly Type[]): DeclaredServer {
-  parseServerName(name);
+  parseName('Server', name);
   if (RESERVED_NAMES.has(name)) reject(`Cannot use the reserved server name "${name}"`);
   const { coreApi = false, serveUnix = false, dedicatedCertificate = false } = server;
   const isPublic = server.public === true;

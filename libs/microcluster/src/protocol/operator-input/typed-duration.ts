@@ -1,4 +1,5 @@
 /** Parses durations as operators type them: `10s`, `1h30m`, `500ms`, `2 min`. */
+import { isDuration } from '../duration.js';
 import { quoted, wordFault } from './typed-word.js';
 
 /** The units, by their names in Go and in systemd. */
@@ -20,9 +21,6 @@ const PART = /(\d+)(?:\.(\d+))? ?([a-zµ]+) ?/y;
 
 /** Fractions beyond this many digits are below a nanosecond for every unit. */
 const FRACTION_DIGITS = 13;
-
-/** The longest duration that fits in 63 bits of nanoseconds, about 292 years. */
-const LONGEST = 2n ** 63n - 1n;
 
 /**
  * Parses a duration such as `3h`, `1h30m`, `1.5s`, `7d` or `-5m`. A day is 24 hours.
@@ -49,7 +47,7 @@ export function parseDuration(text: string): bigint {
     at = PART.lastIndex;
   }
   if (body === '' || at < body.length) throw invalid(text, reasonOf(text));
-  if (total > LONGEST) throw invalid(text, 'it is longer than 292 years');
+  if (!isDuration(total)) throw invalid(text, 'it is longer than 292 years');
   return sign * total;
 }
 
