@@ -19,7 +19,8 @@ export async function declareLost(
     members
       .filter(({ name }) => lost.some((member) => member.name === name) === isLost)
       .map(({ id }) => String(id));
-  const overrules = mark && DECLARATION.read(mark.declaration)?.claims.id;
+  const earlier = mark && DECLARATION.read(mark.declaration)?.claims;
+  const overrules = earlier?.id;
   // The marker certificates are unique, and an interrupted recovery uses the same ones again.
   const unique = JSON.stringify(lost.length > 0 ? lost : (overrules ?? ''));
   const claims = {
@@ -39,6 +40,6 @@ export async function declareLost(
       DECLARATION.sign({ ...claims, signer: fingerprintOf(certificate) }, privateKey),
     );
   // A member that repeats a recovery adopts its declaration, because the lost members would overrule that one.
-  const isRepeated = mark?.otherSide.some((name) => !lost.some((member) => member.name === name));
+  const isRepeated = earlier?.lost.some((id) => claims.lost.includes(id));
   return mark?.isKept && isRepeated ? [mark.declaration, ...signed] : signed;
 }
