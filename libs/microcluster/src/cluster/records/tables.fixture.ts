@@ -43,14 +43,20 @@ export function tablesOf(session: FixtureSession): Tables {
   };
 }
 
-/** Creates empty tables . */
+/** Creates empty tables. */
 export async function openTables(): Promise<FixtureTables> {
   const session = await openFixtureSession();
   await applyMigrations(session, { external: [] });
   const tables = tablesOf(session);
+  // Like the write lock, because the session has one connection.
+  let previous: Promise<unknown> = Promise.resolve();
   const coreTables: FixtureTables['coreTables'] = {
     read: (work) => work(tables),
-    write: (work) => session.transaction(() => work(tables)),
+    write(work) {
+      const result = previous.then(() => session.transaction(() => work(tables)));
+      previous = result.catch(() => undefined);
+      return result;
+    },
   };
   return { tables, coreTables, close: () => session.close() };
 }
