@@ -25,7 +25,7 @@ export {
 export { readClientHello } from './transport/read-client-hello.js';
 export { routeTo } from './transport/route.js';
 export { splice } from './transport/splice.js';
-export { DQLITE_ALPN } from './transport/upgrade.js';
+export { DQLITE_ALPN, UPGRADE_ACCEPTED } from './transport/upgrade.js';
 export { NodeDirectory } from './app/files/index.js';
 export { markDamaged, setDamagedFilesAside } from './app/files/damaged-files.js';
 export type { Leadership } from './app/leadership/leadership.js';

@@ -120,10 +120,9 @@ describe('Microcluster', () => {
     }
   });
 
-  it('applies requestTimeoutMs to a diagnosis, and rejects its former name', async () => {
+  it('applies requestTimeoutMs to a diagnosis', async () => {
     server.respond = () => undefined;
     expect(JSON.stringify(await app.diagnose({ requestTimeoutMs: 123 }))).toContain('123 ms');
-    await expect(app.diagnose({ questionMs: 123 } as never)).rejects.toThrow('requestTimeoutMs');
   });
 
   it('requires a state directory', () => {

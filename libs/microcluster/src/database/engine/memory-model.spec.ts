@@ -5,11 +5,18 @@ import {
   lacksMemory,
   MAX_TRANSACTION_BYTES,
   MEMORY_FACTORS,
-  recommendedMemory,
   usableMemory,
 } from './memory-model.js';
 
 const MIB = 2 ** 20;
+/** What the manual adds to the database's share. It leaves a margin for the application. */
+const MEMBER_BYTES = 300_000_000;
+
+/** The memory that the manual recommends for a member. */
+function recommendedMemory(database: number): number {
+  return database * MEMORY_FACTORS.database + MEMBER_BYTES;
+}
+
 const read = (file: string) =>
   readFileSync(path.join(import.meta.dirname, '../../../../..', file), 'utf8');
 

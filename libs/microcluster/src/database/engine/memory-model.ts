@@ -37,8 +37,6 @@ const LOG = { intervals: 2, databaseRatio: 4, minIntervalBytes: 16 * MIB, segmen
 const PROCESS_BYTES = 64 * MIB;
 /** Both processes of a member during a restore, for which an idle daemon must keep room. */
 const BUSY_MEMBER_BYTES = 256 * MIB;
-/** What the manual adds to the database's share. It leaves a margin for the application. */
-const MEMBER_BYTES = 300_000_000;
 /** The usable memory leaves this much to a daemon that restores a backup. A node that restarts can use it for its log. */
 const RESTORE_MARGIN_BYTES = 64 * MIB;
 /** A small database is accepted even on a machine that is small or full. */
@@ -117,9 +115,4 @@ export function lacksMemory(
 /** The free memory that a dry run needs for a copy with `data`. */
 export function freeMemoryForDryRun(data: number): number {
   return data * MEMORY_FACTORS.dryRun + PROCESS_BYTES;
-}
-
-/** The memory that the manual recommends for a member. */
-export function recommendedMemory(database: number): number {
-  return database * MEMORY_FACTORS.database + MEMBER_BYTES;
 }

@@ -1,5 +1,5 @@
 /** The table `core_token_owners`: the built-in users who have issued join tokens. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { hasTable } from '../sql/has-table.js';
 
@@ -15,7 +15,7 @@ export class TokenOwnersTable {
       'CREATE TABLE IF NOT EXISTS core_token_owners (hash TEXT PRIMARY KEY NOT NULL, owner TEXT NOT NULL)',
     );
     const sql = 'INSERT INTO core_token_owners (hash, owner) VALUES (?, ?)';
-    await this.executor.execute(sql, [hashOf(secret), owner]);
+    await this.executor.execute(sql, [hash('sha256', secret), owner]);
   }
 
   /** Those of the tokens that the user with the ID `owner` has issued. */
@@ -26,7 +26,7 @@ export class TokenOwnersTable {
     if (!(await hasTable(this.executor, 'core_token_owners'))) return [];
     const sql = 'SELECT hash FROM core_token_owners WHERE owner = ?';
     const hashes = new Set((await this.executor.query(sql, [owner])).map(({ hash }) => hash));
-    return tokens.filter(({ secret }) => hashes.has(hashOf(secret)));
+    return tokens.filter(({ secret }) => hashes.has(hash('sha256', secret)));
   }
 
   /** Deletes the rows of tokens that no longer exist, regardless of which member deleted them. */
@@ -34,11 +34,7 @@ export class TokenOwnersTable {
     if (!(await hasTable(this.executor, 'core_token_owners'))) return;
     await this.executor.execute(
       'DELETE FROM core_token_owners WHERE hash NOT IN (SELECT value FROM json_each(?))',
-      [JSON.stringify(secrets.map(hashOf))],
+      [JSON.stringify(secrets.map((secret) => hash('sha256', secret)))],
     );
   }
-}
-
-function hashOf(secret: string): string {
-  return createHash('sha256').update(secret).digest('hex');
 }

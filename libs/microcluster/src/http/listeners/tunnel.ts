@@ -1,15 +1,13 @@
 /** The HTTP upgrade through which a member reaches another member's database node (protocol.md, "Database tunnel"). */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { UPGRADE_ACCEPTED } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { RequestContext } from '../access/request-context.js';
 import type { RequestTarget } from './request-target.js';
 
 /** The path of both the tunnel and the schema notification. */
 export const TUNNEL_PATH = '/core/internal/database';
-
-/** The exact response to an accepted upgrade on the network. On the control socket, no response is sent. */
-const UPGRADE_GRANTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
 
 /** An accepted tunnel. From this point on, the socket carries the dqlite wire protocol. */
 export interface Tunnel {
@@ -58,6 +56,6 @@ export function checkTunnelHeaders(headers: IncomingHttpHeaders): void {
 
 /** Sends the 101 response if the listener uses TLS, and passes the socket to `onTunnel`. */
 export function grantTunnel(tunnel: Tunnel, isTls: boolean, onTunnel: OnTunnel): void {
-  if (isTls) tunnel.socket.write(UPGRADE_GRANTED);
+  if (isTls) tunnel.socket.write(UPGRADE_ACCEPTED);
   onTunnel(tunnel);
 }

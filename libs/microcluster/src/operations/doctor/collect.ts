@@ -301,7 +301,5 @@ async function trustedMembers(directory: string): Promise<TrustedMember[]> {
 }
 
 export function requestTimeoutOf(options: CollectOptions): number {
-  if ('questionMs' in options)
-    throw new TypeError('Rename the option questionMs to requestTimeoutMs');
   return options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
 }

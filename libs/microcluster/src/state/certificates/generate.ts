@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type forge from 'node-forge';
 import { asn1, oids } from '../../compat/node-forge/asn1.js';
+import { derOf } from './asn1.js';
 import { subjectOf } from './inspect.js';
 
 /** A certificate and its private key, in PEM. `ca` is the certificate's optional CA chain. */
@@ -206,10 +207,6 @@ function context(tag: number, items: forge.asn1.Asn1[]): forge.asn1.Asn1 {
 
 function primitive(type: forge.asn1.Type, value: string): forge.asn1.Asn1 {
   return asn1.create(asn1.Class.UNIVERSAL, type, false, value);
-}
-
-function derOf(node: forge.asn1.Asn1): Buffer {
-  return Buffer.from(asn1.toDer(node).getBytes(), 'binary');
 }
 
 function pemBlock(label: string, der: Buffer): string {
