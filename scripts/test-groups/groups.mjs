@@ -39,7 +39,7 @@ export const GROUPS = {
   core: {
     about:
       "Slow unit tests, transactions, Raft's safety, fuzz tests, conformance, and all releases' data and programs",
-    minutes: 7,
+    minutes: 10,
     files: [
       ...SLOW_UNIT_TESTS,
       ...DATABASE_SAFETY_TESTS,
