@@ -59,7 +59,7 @@ it('a bundle bootstraps a cluster and runs jobs on a machine that has only Node'
     recursive: true,
   });
   const started = await machine.run(
-    `${start.trim().replace('/tmp/', './')} > log 2>&1 & echo $! > pid`,
+    `${start.trim().replace('/var/tmp/', './')} > log 2>&1 & echo $! > pid`,
   );
   expect(started.code, started.output).toBe(0);
   const socket = join(machine.directory, 'bundled', 'control.socket');
