@@ -75,7 +75,13 @@ async function prepareRelease(source: Source, tree: string): Promise<void> {
 }
 
 async function addTestFiles(tree: string): Promise<void> {
-  for (const file of ['node-host.c', 'with-flow-control.c', 'barriers.c', 'partial-requests.c']) {
+  for (const file of [
+    'node-host.c',
+    'with-flow-control.c',
+    'barriers.c',
+    'change-after-commit.c',
+    'partial-requests.c',
+  ]) {
     await copyFile(join(TEST_FOLDER, file), join(tree, file));
   }
 

@@ -32,7 +32,7 @@ libtest.a: $(call objects,$(SOURCES) $(libraft_la_SOURCES) $(libtest_la_SOURCES)
 raft-core-fuzzy-test: with-flow-control.o
 
 # Our tests of patches, with upstream's runner and fixtures.
-patch-test: barriers.o partial-requests.o test/raft/integration/main_uv.o libtest.a
+patch-test: barriers.o change-after-commit.o partial-requests.o test/raft/integration/main_uv.o libtest.a
 	$(LINK)
 
 .SECONDEXPANSION:

@@ -1,5 +1,7 @@
-/** Tests promotions of a member that fails at the same time. */
+/** Tests membership changes during a failure or a change of leader. */
 import { describe, expect, it, onTestFinished } from 'vitest';
+import type { DqliteConnection } from '../../src/client/index.js';
+import { freeAddress } from '../../src/native/node.fixture.js';
 import { Relay } from '../faults/relay.fixture.js';
 import { addVoter, clientOf, connect, open, startNode } from './nodes.fixture.js';
 
@@ -58,5 +60,41 @@ describe('the promotion of a dead member', () => {
     await expect(promotion).rejects.toHaveProperty('serverMessage');
     await admin.remove(spare.id);
     expect(await admin.cluster()).toMatchObject([{ id: leader.id }]);
+  });
+});
+
+describe('a leader that has not committed an entry of its term', () => {
+  /** The new leader's requests to the only other voter take 100 ms, and so does its first commit. */
+  async function transferToSlowLeader() {
+    const options = { networkLatencyMs: 200 };
+    const [first, second] = [await startNode(options), await startNode({ ...options, id: 2n })];
+    const third = await startNode({ ...options, id: 3n });
+    const relay = await Relay.to(third.address);
+    onTestFinished(() => relay.close());
+    const [former, admin] = [await connect(first), await connect(second)];
+    await former.add(second.id, second.address);
+    await former.add(third.id, relay.address);
+    await former.assign(second.id, 'voter');
+    await former.assign(third.id, 'voter');
+    await former.transfer(third.id);
+    const leader = await connect(third);
+    await leader.assign(first.id, 'stand-by');
+    await expect.poll(() => admin.cluster()).toEqual(await leader.cluster());
+    relay.link = { bytesPerSecond: Infinity, delayMs: 100 };
+    await leader.transfer(second.id);
+    return { admin, standBy: first.id };
+  }
+
+  it.each<[string, (admin: DqliteConnection, standBy: bigint) => Promise<void>]>([
+    ['an addition', async (admin) => admin.add(9n, await freeAddress())],
+    ['a new role', (admin, standBy) => admin.assign(standBy, 'spare')],
+    ['a removal', (admin, standBy) => admin.remove(standBy)],
+  ])('postpones %s instead of rejecting it', async (_, change) => {
+    const { admin, standBy } = await transferToSlowLeader();
+    const before = await admin.cluster();
+
+    await change(admin, standBy);
+
+    expect(await admin.cluster()).not.toEqual(before);
   });
 });
