@@ -251,3 +251,15 @@ export const SUBSCRIBERS: Record<string, EntitySubscriberInterface[]> = {
     },
   ],
 };
+
+/** Numbers the UUIDs by their first appearance, and hides the times. */
+export function comparable(value: unknown) {
+  const uuids: string[] = [];
+  const text = JSON.stringify(value)
+    .replaceAll(/\d{4}-\d\d-\d\d[ T][\d:.]+Z?/g, 'a time')
+    .replaceAll(/[\da-f]{8}-[\da-f-]{27}/g, (uuid) => {
+      if (!uuids.includes(uuid)) uuids.push(uuid);
+      return `UUID ${uuids.indexOf(uuid)}`;
+    });
+  return JSON.parse(text);
+}

@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
 import {
+  comparable,
   createEntities,
   ENTITIES,
   isWrite,
@@ -65,18 +66,6 @@ function countChanges(queryRunner) {
     }),
   };
   return changes;
-}
-
-/** Numbers the UUIDs by their first appearance, and hides the times. */
-function comparable(value: unknown) {
-  const uuids: string[] = [];
-  const text = JSON.stringify(value)
-    .replaceAll(/\d{4}-\d\d-\d\d[ T][\d:.]+Z?/g, 'a time')
-    .replaceAll(/[\da-f]{8}-[\da-f-]{27}/g, (uuid) => {
-      if (!uuids.includes(uuid)) uuids.push(uuid);
-      return `UUID ${uuids.indexOf(uuid)}`;
-    });
-  return JSON.parse(text);
 }
 
 const rowsOf = (db: DqliteDataSource) =>

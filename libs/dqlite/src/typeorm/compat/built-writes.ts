@@ -7,6 +7,7 @@
  * either.
  */
 import type { EntityMetadata } from 'typeorm';
+import type { LRUCache } from 'lru-cache';
 import { splitStatements } from '../../client/sql/split-statements.js';
 import { outsideParentheses } from '../../client/sql/sql-lists.js';
 import { foldName, quoteAlways, quoteWithBackticks } from '../../client/sql/sql-names.js';
@@ -16,6 +17,7 @@ import { type StatementHead, statementHead } from '../../client/sql/statement-he
 import { NOW } from '../column-types.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 import { selectedItems } from '../ported/select-list.js';
+import { sqlCache } from '../ported/sql-cache.js';
 
 /** The columns that the entities define for one table. */
 interface EntityTable {
@@ -35,7 +37,7 @@ const MAY_NAME_COLUMNS = /\b(?:UPDATE|DELETE|CONFLICT|RETURNING)\b/;
 const TYPEORM_NOW =
   /CURRENT_TIMESTAMP(?<=\bUPDATE .* SET .*" = CURRENT_TIMESTAMP)(?=,| WHERE| RETURNING|$)/gs;
 
-const tablesByEntities = new WeakMap<readonly EntityMetadata[], Map<string, EntityTable>>();
+const caches = new WeakMap<readonly EntityMetadata[], LRUCache<string, { sql: string }>>();
 
 /**
  * Puts the entity's columns in backticks, gives TypeORM's timestamps milliseconds, adds the assignments for `onUpdate`,
@@ -43,13 +45,23 @@ const tablesByEntities = new WeakMap<readonly EntityMetadata[], Map<string, Enti
  */
 export function adjustWrite(built: string, entities: readonly EntityMetadata[]): string {
   if (!MAY_NAME_COLUMNS.test(built)) return built;
+  let cache = caches.get(entities);
+  if (cache === undefined) {
+    const tables = tablesOf(entities);
+    cache = sqlCache((sql) => ({ sql: adjusted(sql, tables) }));
+    caches.set(entities, cache);
+  }
+  return cache.memo(built).sql;
+}
+
+function adjusted(built: string, tables: ReadonlyMap<string, EntityTable>): string {
   const sql = built.replace(TYPEORM_NOW, NOW);
   const [statement] = splitStatements(sql);
   if (statement === undefined) return sql;
   const all = statement.tokens;
   const outer = outsideParentheses(all);
   const head = statementHead(statement);
-  const table = head.target && tablesOf(entities).get(head.target.name);
+  const table = head.target && tables.get(head.target.name);
   const scopeStart = scopeStartOf(head, outer);
   if (scopeStart === undefined || table === undefined) return sql;
   const set = outer.find((token) => token.start > scopeStart && isWord(token, 'SET'));
@@ -101,8 +113,6 @@ function scopeStartOf(
 }
 
 function tablesOf(entities: readonly EntityMetadata[]): Map<string, EntityTable> {
-  const known = tablesByEntities.get(entities);
-  if (known !== undefined) return known;
   const tables = new Map<string, EntityTable>();
   for (const { tablePath, columns } of entities) {
     const table = tables.get(tablePath) ?? {
@@ -118,6 +128,5 @@ function tablesOf(entities: readonly EntityMetadata[]): Map<string, EntityTable>
       if (isSetOnUpdate(column)) table.setOnUpdate.add(column.databaseName);
     }
   }
-  tablesByEntities.set(entities, tables);
   return tables;
 }

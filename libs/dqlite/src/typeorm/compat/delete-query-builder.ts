@@ -8,6 +8,7 @@ import {
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { executeWrite, writingRunner } from './autocommit.js';
 import { storedCondition } from './find-conditions.js';
+import { withColumnNames } from './property-names.js';
 
 /** Converts the operands of conditions to their stored form. */
 export class DqliteDeleteQueryBuilder<
@@ -19,6 +20,10 @@ export class DqliteDeleteQueryBuilder<
 
   protected override obtainQueryRunner(): QueryRunner {
     return writingRunner(this, super.obtainQueryRunner());
+  }
+
+  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
+    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
   }
 
   protected override getWherePredicateCondition(

@@ -11,6 +11,7 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
 import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
+import { withColumnNames } from './property-names.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
 import { hasComputedValues } from '../insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js';
@@ -66,7 +67,7 @@ export class DqliteInsertQueryBuilder<
   }
 
   /** Skips the search for property names unless the application wrote part of the statement. */
-  protected override replacePropertyNamesForTheWholeQuery(statement: string): string {
+  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
     const { commonTableExpressions, insertFromSelect, onUpdate } = this.expressionMap;
     const hasApplicationSql =
       commonTableExpressions.length > 0 ||
@@ -74,7 +75,8 @@ export class DqliteInsertQueryBuilder<
       onUpdate ||
       this.hasExpressions ||
       this.hasReturning;
-    return hasApplicationSql ? super.replacePropertyNamesForTheWholeQuery(statement) : statement;
+    if (!hasApplicationSql) return sql;
+    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
   }
 
   protected override createValuesExpression(): string {

@@ -17,6 +17,7 @@ import { hasReturningClause, completingResult, restoreRaw } from './execute-hook
 import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './find-conditions.js';
+import { withColumnNames } from './property-names.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 import { DqliteError } from '../../errors/index.js';
 import { requireRowCounts } from '../ported/limits.js';
@@ -71,6 +72,10 @@ export class DqliteUpdateQueryBuilder<
     return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
 
+  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
+    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
+  }
+
   protected override getWherePredicateCondition(
     path: string,
     value: unknown,
@@ -110,6 +115,10 @@ export class DqliteSoftDeleteQueryBuilder<
 
   protected override createReturningExpression(type: ReturningType): string {
     return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
+  }
+
+  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
+    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
   }
 
   protected override getWherePredicateCondition(

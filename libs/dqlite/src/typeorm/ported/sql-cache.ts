@@ -4,14 +4,15 @@ import { LRUCache } from 'lru-cache';
 /** The total length of the statements in one cache, before and after the changes. */
 const CACHED_CHARACTERS = 1_000_000;
 
+/** @param derive computes the result for `memo()` */
 export function sqlCache<Result extends { readonly sql: string }>(
-  derive: (sql: string) => Result,
+  derive?: (sql: string) => Result,
 ): LRUCache<string, Result> {
   return new LRUCache({
     maxSize: CACHED_CHARACTERS,
     // Do not cache a large result, so that a bulk write does not evict all others.
     maxEntrySize: CACHED_CHARACTERS / 4,
     sizeCalculation: (result, sql) => Math.max(1, sql.length + result.sql.length),
-    memoMethod: (sql) => derive(sql),
+    ...(derive && { memoMethod: (sql: string) => derive(sql) }),
   });
 }

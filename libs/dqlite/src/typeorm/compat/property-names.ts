@@ -1,0 +1,37 @@
+/**
+ * Caches the last step in which a builder writes its statement: the replacement of property names with column names.
+ * For each statement, TypeORM lists all columns and relations of the entity, and compiles a regular expression.
+ *
+ * The key is the statement before that step. It has the shape of the write and none of its parameters. TypeORM has by
+ * then called every transformer and function, and generated every UUID, so the cache predicts nothing about values.
+ */
+import type { EntityMetadata, ObjectLiteral, QueryBuilder } from 'typeorm';
+import type { LRUCache } from 'lru-cache';
+import { sqlCache } from '../ported/sql-cache.js';
+
+interface Replaced {
+  /** Everything besides the statement on which TypeORM's result depends. */
+  readonly inputs: readonly unknown[];
+  readonly sql: string;
+}
+
+const caches = new WeakMap<readonly EntityMetadata[], LRUCache<string, Replaced>>();
+
+/** @param replace calls TypeORM's `replacePropertyNamesForTheWholeQuery()` */
+export function withColumnNames(
+  { dataSource: { entityMetadatas }, expressionMap: map }: QueryBuilder<ObjectLiteral>,
+  statement: string,
+  replace: () => string,
+): string {
+  const inputs: unknown[] = [map.disableEscaping];
+  for (const alias of map.aliases) {
+    if (alias.hasMetadata) inputs.push(alias.metadata, map.aliasNamePrefixingEnabled && alias.name);
+  }
+  const cache = caches.get(entityMetadatas) ?? sqlCache<Replaced>();
+  const known = cache.get(statement);
+  if (known?.inputs.length === inputs.length && known.inputs.every((it, at) => it === inputs[at]))
+    return known.sql;
+  const sql = replace();
+  caches.set(entityMetadatas, cache.set(statement, { inputs, sql }));
+  return sql;
+}
