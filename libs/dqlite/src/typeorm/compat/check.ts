@@ -20,6 +20,7 @@ import {
 } from 'typeorm';
 import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
+import { SubjectDatabaseEntityLoader } from 'typeorm/persistence/SubjectDatabaseEntityLoader.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
 import { RdbmsSchemaBuilder } from 'typeorm/schema-builder/RdbmsSchemaBuilder.js';
@@ -54,6 +55,7 @@ const UPDATE_METHODS = [
   'createLimitExpression',
   'createOrderByExpression',
   'createWhereExpression',
+  'replacePropertyNamesForTheWholeQuery',
 ];
 
 /** The methods that we call, override or patch. The class names are explicit because bundlers rename classes. */
@@ -129,7 +131,7 @@ export const REQUIRED_METHODS: readonly (readonly [
   [
     'DeleteQueryBuilder',
     DeleteQueryBuilder.prototype,
-    [...WHERE_METHODS, 'execute', 'obtainQueryRunner'],
+    [...WHERE_METHODS, 'execute', 'obtainQueryRunner', 'replacePropertyNamesForTheWholeQuery'],
   ],
   [
     'RawSqlResultsToEntityTransformer',
@@ -144,7 +146,8 @@ export const REQUIRED_METHODS: readonly (readonly [
   ],
   ['BroadcasterResult', BroadcasterResult.prototype, ['wait']],
   ['ApplyValueTransformers', ApplyValueTransformers, ['transformFrom', 'transformTo']],
-  ['OrmUtils', OrmUtils, ['mergeDeep']],
+  ['OrmUtils', OrmUtils, ['compareIds', 'mergeDeep']],
+  ['SubjectDatabaseEntityLoader', SubjectDatabaseEntityLoader.prototype, ['load']],
   ['TableUtils', TableUtils, ['createTableColumnOptions']],
 ];
 
@@ -169,6 +172,7 @@ export async function checkBehavior(): Promise<void> {
     const dataSource = await SampleDataSource.build();
     dataSource.entityMetadatas.forEach(checkMetadata);
     checkExpressionMap(dataSource);
+    checkLoader(dataSource);
     await checkUpdate(dataSource);
     await checkSynchronousBuilds(dataSource);
     await checkSchemaStatements(dataSource.driver.createQueryRunner('master'));
@@ -273,6 +277,11 @@ function checkExpressionMap(dataSource: DataSource): void {
     'wheres',
   ]);
   requireFields('QueryExpressionMap.onUpdate', expressionMap.onUpdate, ['conflict']);
+}
+
+function checkLoader({ driver }: DataSource): void {
+  const loader = new SubjectDatabaseEntityLoader(driver.createQueryRunner('master'), []);
+  requireFields('SubjectDatabaseEntityLoader', loader, ['queryRunner', 'subjects']);
 }
 
 async function checkUpdate(dataSource: DataSource): Promise<void> {

@@ -11,6 +11,7 @@ import { correctEntity } from '../ported/functions.js';
 import { type PortedFrom, portedFrom } from '../ported/ported-from.js';
 import { allowBigintKeys } from './bigint-json.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
+import { indexLoadedSubjects } from './loaded-subjects.js';
 import { PooledDriver } from './pooled-driver.js';
 
 /** The part of `DqliteDataSource` that depends on TypeORM's private API. */
@@ -29,6 +30,7 @@ export class SqliteDataSource extends DataSource {
     super({ ...options, ...POSE_AS_SQLITE });
     this.driver = new PooledDriver(this, engine);
     allowBigintKeys();
+    indexLoadedSubjects();
   }
 
   override setOptions(options: Parameters<DataSource['setOptions']>[0]): this {
