@@ -1,5 +1,5 @@
 /** Contract: a call with many entities finds the stored row of each as TypeORM does, without comparing all pairs. */
-import { EntitySchema, type ObjectLiteral } from 'typeorm';
+import { EntitySchema, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -83,4 +83,21 @@ describe.each(ENGINES)('many entities on $name', (engine) => {
       expect(compare).toHaveBeenCalledTimes(COUNT);
     },
   );
+
+  it('get the parameter names that TypeORM gives, without a search for each', async () => {
+    const [columns, keyOf] = KEYS['two columns'];
+    const db = await databases.open({ entities: [entityOf(columns)] });
+    const ids = Array.from({ length: COUNT }, (_, n) => keyOf(n));
+    const build = (builder: SelectQueryBuilder<ObjectLiteral>) => {
+      builder.from('item', 'item').setParameter('orm_param_7', 0).whereInIds(ids);
+      builder.andWhere((it) => it.subQuery().from('item', 'other').where({ n: 1 }).getQuery());
+      return [builder.andWhere({ n: 2 }).getQuery(), builder.getParameters()];
+    };
+    const expected = build(new SelectQueryBuilder(db));
+    const search = vi.spyOn(SelectQueryBuilder.prototype, 'hasParameter');
+    onTestFinished(() => search.mockRestore());
+
+    expect(build(db.createQueryBuilder())).toEqual(expected);
+    expect(search.mock.calls.length).toBeLessThan(20 * COUNT);
+  });
 });

@@ -232,7 +232,12 @@ function checkMetadata(entity: EntityMetadata): void {
 /** Some fields exist only after the builder method that sets them has been called. */
 function checkExpressionMap(dataSource: DataSource): void {
   const builder = new SelectQueryBuilder(dataSource);
-  requireFields('SelectQueryBuilder', builder, ['joins', 'queryRunner', 'relationMetadatas']);
+  requireFields('SelectQueryBuilder', builder, [
+    'joins',
+    'parameterIndex',
+    'queryRunner',
+    'relationMetadatas',
+  ]);
   const { expressionMap } = builder
     .setLock('pessimistic_write')
     .insert()

@@ -15,6 +15,7 @@ import { codecOf, isArrayColumn, valueTypeOf } from '../dialects/values.js';
 import { portOperator } from '../ported/operators.js';
 import { portedFrom } from '../ported/ported-from.js';
 import { conditionColumn } from './condition-columns.js';
+import { skipTakenParameters } from './parameter-names.js';
 
 /** The operators whose operands are values of the column. */
 const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;
@@ -42,6 +43,7 @@ export function storedCondition(
     return storedCondition(builder, path, Equal(condition));
   }
   if (condition.child !== undefined) return condition;
+  skipTakenParameters(builder);
   const { type, useParameter, multipleParameters } = condition;
   const operand: unknown = condition.value;
   if (type === 'any' && Array.isArray(operand)) return storedCondition(builder, path, In(operand));
