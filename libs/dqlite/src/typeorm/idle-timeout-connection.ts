@@ -53,23 +53,29 @@ export class IdleTimeoutConnection extends ForwardingConnection {
 
   override release(error?: Error): Promise<void> {
     clearTimeout(this.timer);
+    this.timer = undefined;
     return super.release(error);
   }
 
   private async withTimerPaused<T>(work: () => Promise<T>): Promise<T> {
     if (this.timeoutError) throw this.timeoutError;
-    clearTimeout(this.timer);
     this.running += 1;
     try {
       return await work();
     } finally {
       this.running -= 1;
-      if (this.running === 0 && this.inTransaction) this.startIdleTimer();
+      if (this.isIdle) this.timer = this.timer?.refresh() ?? this.startIdleTimer();
     }
   }
 
-  private startIdleTimer(): void {
-    this.timer = setTimeout(() => {
+  private get isIdle(): boolean {
+    return this.running === 0 && this.inTransaction;
+  }
+
+  /** One timer serves all pauses, because creating one costs more than restarting it. */
+  private startIdleTimer(): NodeJS.Timeout {
+    return setTimeout(() => {
+      if (!this.isIdle) return;
       const what =
         'The transaction was idle and was rolled back, because waiting for its next statement';
       this.timeoutError = new DqliteError('TIMEOUT', { what, ms: TRANSACTION_IDLE_TIMEOUT_MS });
