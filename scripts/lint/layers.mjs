@@ -79,7 +79,14 @@ export const LAYERS = {
     'connection',
     ['leader', 'local'],
     'batching',
-    ['client.ts', 'client-lease.ts', 'client-options.ts', 'compact-database.ts', 'index.ts'],
+    [
+      'client.ts',
+      'client-lease.ts',
+      'lease-confirmation.ts',
+      'client-options.ts',
+      'compact-database.ts',
+      'index.ts',
+    ],
   ],
 };
 

@@ -6,7 +6,7 @@
 #include "../src/raft/replication.h"
 
 /* In the last field of a response's header. */
-enum { HAS_POSITION = 1, IS_LEADER = 2 };
+enum { HAS_POSITION = 1, IS_LEADER = 2, HAS_IDENTITY = 4, HAS_COMMITTED = 8 };
 
 /* With a `struct db` of its own, the connection cannot enter the write queue. libdqlite frees both as `leader`. */
 struct local_connection {
@@ -55,10 +55,11 @@ static void learn_commit(struct raft *r, raft_index index, raft_term term)
 /* Handles the words after the body of a LEADER request, which other builds ignore. */
 void microcluster_request_position(struct gateway *g, struct cursor *rest)
 {
-	uint64_t marker, index, term;
+	uint64_t marker, index, term, identity;
 	if (uint64__decode(rest, &marker) == 0 && marker == MICROCLUSTER_LOCAL_MARKER &&
 	    uint64__decode(rest, &index) == 0 && uint64__decode(rest, &term) == 0) {
 		g->reports_position = true;
+		g->reports_identity = uint64__decode(rest, &identity) == 0 && identity == 1;
 		learn_commit(g->raft, index, term);
 	}
 }
@@ -74,8 +75,14 @@ static bool is_current_leader(struct raft *r, raft_term applied_term)
 /* Appends the position to a response, if the client has requested it. Returns the flags for the header. */
 uint16_t microcluster_append_position(struct conn *c)
 {
-	struct raft *r = c->gateway.raft;
-	char *cursor = c->gateway.reports_position ? buffer__advance(&c->write, 3 * sizeof(uint64_t)) : NULL;
+	struct gateway *g = &c->gateway;
+	struct raft *r = g->raft;
+	bool has_committed = g->leader != NULL && g->leader->has_committed;
+	if (has_committed) {
+		g->leader->has_committed = false;
+	}
+	size_t words = g->reports_identity ? 5 : 3;
+	char *cursor = g->reports_position ? buffer__advance(&c->write, words * sizeof(uint64_t)) : NULL;
 	if (cursor == NULL) {
 		return 0;
 	}
@@ -84,5 +91,12 @@ uint16_t microcluster_append_position(struct conn *c)
 	uint64__encode(&r->current_term, &cursor);
 	uint64__encode(&r->last_applied, &cursor);
 	uint64__encode(&applied_term, &cursor);
-	return HAS_POSITION | (is_current_leader(r, applied_term) ? IS_LEADER : 0);
+	uint16_t flags = HAS_POSITION | (is_current_leader(r, applied_term) ? IS_LEADER : 0);
+	if (!g->reports_identity) {
+		return flags;
+	}
+	raft_index latest = r->configuration_uncommitted_index;
+	uint64__encode(&r->id, &cursor);
+	uint64__encode(latest != 0 ? &latest : &r->configuration_committed_index, &cursor);
+	return flags | HAS_IDENTITY | (has_committed ? HAS_COMMITTED : 0);
 }

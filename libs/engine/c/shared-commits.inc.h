@@ -113,6 +113,12 @@ static void on_replicated(struct raft_apply *apply, int status)
 	queue replicated;
 	queue_init(&replicated);
 	move_requests(&db->in_flight, &replicated);
+	queue *item;
+	QUEUE_FOREACH(item, &replicated) {
+		struct exec *req = QUEUE_DATA(item, struct exec, queue);
+		/* The others have only waited for this entry, which may be older than their transactions. */
+		req->leader->has_committed |= req->has_staged;
+	}
 	replicate_if_due(db);
 	send_responses(&replicated);
 }

@@ -4,6 +4,7 @@ import { timeLimit } from '../time-limit.js';
 import { DEFAULT_DEADLINE_MS } from '../client/deadline.js';
 import { LeaderConnector, DqliteClient, type DqliteClientOptions } from '../client/index.js';
 import { LeaderSearch } from '../client/leader/leader-search.js';
+import { TermCheck } from '../client/leader/term-check.js';
 import { REFRESH_INTERVAL_MS, Replica } from '../client/local/replica.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
@@ -60,6 +61,7 @@ export class DqliteApp {
   readonly #readiness = new Readiness();
   readonly #loop: BackgroundLoop;
   readonly #replica: Replica;
+  readonly #terms: TermCheck;
   readonly #replicaLoop: BackgroundLoop;
   readonly #clients: Set<DqliteClient>;
   readonly #transactions = new OpenTransactions((isOpen) =>
@@ -84,6 +86,7 @@ export class DqliteApp {
     const onError = (error: unknown): void => context.emit({ type: 'round-failed', error });
     const retryDelayMs = 1000;
     this.#replica = new Replica({ address: context.address, dial, servers });
+    this.#terms = new TermCheck({ address: context.address, dial, servers });
     this.#replicaLoop = new BackgroundLoop({
       round: () => this.#replica.refresh().then(() => alignedMs(REFRESH_INTERVAL_MS)),
       retryDelayMs,
@@ -260,6 +263,7 @@ export class DqliteApp {
       },
       this.#replica,
       timing === undefined ? this.#context.search : undefined,
+      this.#terms,
     );
     this.#clients.add(client);
     return client;
@@ -400,6 +404,7 @@ export class DqliteApp {
     await Promise.all([this.leadership.close(), this.#loop.stop()]);
     this.#context.search.close();
     const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
+    await this.#terms.close();
     this.#replica.close();
     await this.#replicaLoop.stop();
     await this.#context.options.host.stop();

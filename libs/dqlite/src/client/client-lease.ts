@@ -21,9 +21,10 @@ import { Deadline } from './deadline.js';
 import type { FifoLock } from './fifo-lock.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader/leader-pool.js';
 import { classifyLostRead } from './leader/lost-reads.js';
-import type { ReadBarrier } from './leader/read-barrier.js';
 import { retrying } from './leader/retry.js';
 import type { StatementOptions } from './leader/statement-options.js';
+import type { TermCheck } from './leader/term-check.js';
+import { LeaseConfirmation } from './lease-confirmation.js';
 import { LeaseWriteLock } from './lease-write-lock.js';
 import { BorrowedReads, type BorrowedRead } from './local/borrowed-reads.js';
 import type { LocalPool } from './local/local-pool.js';
@@ -36,7 +37,7 @@ export interface LeaseHost {
   readonly local: LocalPool;
   /** The client's write lock for this database. */
   readonly writers: FifoLock;
-  readonly barrier: ReadBarrier;
+  readonly terms: TermCheck;
   /** The default timeout of a call, in milliseconds. */
   readonly deadlineMs: number;
   retried(error: DqliteError): void;
@@ -61,6 +62,7 @@ export class ClientLease {
   readonly #acquisition: Deadline | undefined;
   #pooled: PooledConnection | undefined;
   readonly #writeLock: LeaseWriteLock;
+  readonly #confirmation: LeaseConfirmation;
   #isReleased = false;
   /** Whether the final COMMIT was issued, after which all statements are rejected. */
   #isFinishing = false;
@@ -87,6 +89,7 @@ export class ClientLease {
     this.#acquisition = acquisition;
     this.#isInternal = isInternal;
     this.#pooled = pooled;
+    this.#confirmation = new LeaseConfirmation(host.terms);
     this.#writeLock = new LeaseWriteLock(host.writers, holdsWriteLock, () => this.#isReleased);
   }
 
@@ -109,8 +112,9 @@ export class ClientLease {
     return options?.sharedCommit === true ? BEGIN_SHARED : 'BEGIN IMMEDIATE';
   }
 
-  async commit(options?: StatementOptions): Promise<void> {
-    await this.exec('COMMIT', [], options);
+  commit(options?: StatementOptions): Promise<void> {
+    const commit = (): Promise<unknown> => this.exec('COMMIT', [], options);
+    return this.#confirmation.commit(this.#deadline(options), commit);
   }
 
   /** @internal Commits and rejects all later statements, which would otherwise autocommit outside the transaction. */
@@ -123,10 +127,14 @@ export class ClientLease {
   /**
    * Rolls the transaction back. Also succeeds if an error or a lost connection has already rolled it back.
    *
-   * @throws DqliteError `READS_UNCONFIRMED` if the transaction shared its commit, and may have read writes that were
-   * never committed. It is rolled back in that case too.
+   * @throws DqliteError `READS_UNCONFIRMED` if the transaction may have read stale data, or writes of a shared commit
+   * that were never committed. It is rolled back in that case too.
    */
-  async rollback(options?: StatementOptions): Promise<void> {
+  rollback(options?: StatementOptions): Promise<void> {
+    return this.#confirmation.rollBack(() => this.#rollBackAfterEarlierCommits(options));
+  }
+
+  async #rollBackAfterEarlierCommits(options: StatementOptions | undefined): Promise<void> {
     const connection = this.#pooled?.connection;
     if (connection === undefined || !this.#grant.isProvisional) return this.#rollBack(options);
     try {
@@ -139,9 +147,14 @@ export class ClientLease {
     }
   }
 
-  /** @internal Like {@link commitAndFinish}. It leaves a transaction without provisional reads to {@link release}. */
+  /** @internal Like {@link commitAndFinish}. Without provisional reads, it also rejects the statements that are waiting. */
   async rollbackAndFinish(): Promise<void> {
-    const rolledBack = this.#grant.isProvisional ? this.rollback() : undefined;
+    const rolledBack = this.#grant.isProvisional
+      ? this.rollback()
+      : this.#confirmation.rollBack(async () => {
+          await this.#pooled?.connection.session.release();
+          this.#afterStatement('rollback');
+        });
     this.#isFinishing = true;
     await rolledBack;
   }
@@ -231,7 +244,7 @@ export class ClientLease {
       const rows = session.stream(statement, parameters, deadline);
       return { rows, first: await rows.next() };
     };
-    const { result, release } = await this.#start(statement, deadline, options, send);
+    const { result, release } = await this.#start(statement, deadline, options, send, true);
     const { rows, first } = result;
     try {
       if (first.done === true) return;
@@ -279,9 +292,13 @@ export class ClientLease {
     return this.#pooled?.connection.transaction;
   }
 
-  /** A statement that waited for the write lock or for a retry must not run after its transaction has ended. */
-  #requireTransaction(transaction: symbol, { address }: DqliteConnection): void {
-    if (this.#transaction !== transaction) throw new DqliteError('TRANSACTION_ENDED', { address });
+  /** A statement that has waited must not run after its transaction has ended, or on a connection that was returned. */
+  #requireUnchanged(connection: DqliteConnection, transaction: symbol | undefined): void {
+    const { address } = connection;
+    if (transaction !== undefined && this.#transaction !== transaction)
+      throw new DqliteError('TRANSACTION_ENDED', { address });
+    if (this.#isReleased) throw new DqliteError('CLOSED', { what: 'The lease' });
+    if (this.#pooled?.connection !== connection) throw new DqliteError('NOT_LEADER', { address });
   }
 
   /** Whether the connection has state that a replacement would lack: a transaction, settings or temporary tables. */
@@ -302,8 +319,11 @@ export class ClientLease {
     deadline: Deadline,
     options: StatementOptions | undefined,
     send: Send<T>,
+    isStream = false,
   ): Promise<BorrowedRead<T>> {
-    const run = async () => ({ result: await this.#run(statement, deadline, options, send) });
+    const run = async () => ({
+      result: await this.#run(statement, deadline, options, send, isStream),
+    });
     const read = statement.kind === 'read' ? localRead(options, deadline) : undefined;
     if (read === undefined || !this.#isIndependent)
       return this.#borrowed?.isBusy === true ? this.#borrowed.inOrder(deadline, run) : run();
@@ -320,18 +340,19 @@ export class ClientLease {
     deadline: Deadline,
     options: StatementOptions | undefined,
     send: Send<T>,
+    isStream: boolean,
   ): Promise<T> {
     if (this.#isReleased || this.#isFinishing)
       throw new DqliteError('CLOSED', { what: 'The lease' });
     const isPinned = this.#isPinned;
     const transaction = this.#transaction;
-    const { local, barrier } = this.#host;
+    const { local } = this.#host;
     const beginsLocal = statement.sql === BEGIN_LOCAL;
     const isRead = (beginsLocal || statement.kind === 'read') && !this.inTransaction;
     const read = isRead ? localRead(options, deadline) : undefined;
     const copyFor = beginsLocal && this.#isIndependent ? read : undefined;
     if (copyFor !== undefined) this.#releaseConnection();
-    const isLinearizable = options?.consistency === 'linearizable' && !this.inTransaction;
+    const isLinearizable = options?.consistency !== 'leader' && !this.inTransaction;
     const idempotent = options?.idempotent;
     const isWrite = statement.writes && statement.kind !== 'commit';
     if (isWrite) this.#beforeWrite();
@@ -345,12 +366,14 @@ export class ClientLease {
       return await retrying({ deadline, what, idempotent, onRetry, mayRetry }, async () => {
         const connection = await this.#connection(deadline, copyFor);
         try {
-          if (read ? local.needsBarrier(read, connection) : isLinearizable)
-            await barrier.pass(connection, deadline);
-          if (transaction !== undefined) this.#requireTransaction(transaction, connection);
-          const attempt = { statement, connection, deadline, sentAt: performance.now() };
-          const result = await send(connection.session).catch((error: unknown) => {
-            throw classifyLostRead(error, attempt);
+          const needsCheck = read ? local.needsTermCheck(read, connection) : isLinearizable;
+          const attempt = { statement, connection, deadline, options, needsCheck, isStream };
+          const result = await this.#confirmation.run(attempt, () => {
+            this.#requireUnchanged(connection, transaction);
+            const sentAt = performance.now();
+            return send(connection.session).catch((error: unknown) => {
+              throw classifyLostRead(error, { statement, connection, deadline, sentAt });
+            });
           });
           if (beginsLocal) this.#localTransaction = connection.transaction;
           if (read !== undefined || connection.isLocal || options?.advancesLocalReads)

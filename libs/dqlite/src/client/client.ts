@@ -30,9 +30,9 @@ import { CallRunner, type Call } from './leader/call-runner.js';
 import { LeaderConnector } from './leader/leader-connector.js';
 import { LeaderSearch } from './leader/leader-search.js';
 import { laneOf, LeaderPool } from './leader/leader-pool.js';
-import { ReadBarrier } from './leader/read-barrier.js';
 import { DEFAULT_RETAINED_BYTES } from './leader/snapshot-watch.js';
 import type { StatementOptions } from './leader/statement-options.js';
+import { TermCheck } from './leader/term-check.js';
 import { LocalPool } from './local/local-pool.js';
 import { localRead } from './local/read-options.js';
 import type { Replica } from './local/replica.js';
@@ -60,23 +60,30 @@ export class DqliteClient {
   readonly #writers: PriorityLock;
   readonly #group: GroupCommit;
   readonly #usesGroupCommit: boolean;
-  readonly #barrier: ReadBarrier;
+  /** Undefined if the client shares its member's term check. */
+  readonly #ownTerms: TermCheck | undefined;
   readonly #poolSize: number;
   readonly #host: LeaseHost;
   #closed: DqliteError | undefined;
 
   /**
    * @param replica given by `DqliteApp.client()`. Without it, reads at the `local` level are linearizable.
-   * @param sharedSearch given by `DqliteApp.client()`
+   * @param sharedSearch given by `DqliteApp.client()`, as is `sharedTerms`
    */
-  constructor(options: DqliteClientOptions, replica?: Replica, sharedSearch?: LeaderSearch) {
+  constructor(
+    options: DqliteClientOptions,
+    replica?: Replica,
+    sharedSearch?: LeaderSearch,
+    sharedTerms?: TermCheck,
+  ) {
     this.database = checkDatabaseName(options.database);
     this.deadlineMs = options.deadlineMs ?? DEFAULT_DEADLINE_MS;
     const connection = { schema: { value: 0 }, ...options.connection };
     const search = sharedSearch ?? new LeaderSearch(options);
     this.#ownSearch = search === sharedSearch ? undefined : search;
     this.#connector = new LeaderConnector({ ...options, connection }, search);
-    this.#barrier = new ReadBarrier({ dial: options.dial, deadlineMs: this.deadlineMs });
+    const terms = sharedTerms ?? new TermCheck({ dial: options.dial, servers: options.servers });
+    this.#ownTerms = terms === sharedTerms ? undefined : terms;
     this.#poolSize = options.poolSize ?? 8;
     this.pool = new LeaderPool({
       connector: this.#connector,
@@ -84,12 +91,12 @@ export class DqliteClient {
       database: this.database,
       size: this.#poolSize,
       silenceMs: options.silenceMs,
-      onAbandoned: (address) => this.#barrier.abandon(address),
-      onConnected: (opened) =>
-        replica && opened.enablePositions((position) => replica.observe(position)),
+      onAbandoned: (address) => terms.abandon(address),
+      onConnected: (opened) => opened.enablePositions((position) => replica?.observe(position)),
       onWritten: (call, ms) => this.#writers.charge(call, ms),
       snapshots: {
-        queryValue: async (sql) => (await this.query(sql, [], { internal: true })).rows[0]?.[0],
+        queryValue: async (sql) =>
+          (await this.query(sql, [], { internal: true, consistency: 'leader' })).rows[0]?.[0],
         maxRetainedBytes: options.maxRetainedBytes ?? DEFAULT_RETAINED_BYTES,
       },
     });
@@ -99,14 +106,15 @@ export class DqliteClient {
       size: this.#poolSize,
       connection: { ...connection, dial: options.dial },
     });
+    this.#writers = new PriorityLock(`Waiting to write to the database '${this.database}'`);
     this.#calls = new CallRunner({
       local: this.#local,
       database: this.database,
       pool: this.pool,
       connector: this.#connector,
-      barrier: this.#barrier,
+      terms,
+      writers: this.#writers,
     });
-    this.#writers = new PriorityLock(`Waiting to write to the database '${this.database}'`);
     this.writeLoad = () => ({
       backlog: this.#writers.backlog,
       leaderConfirmedAt: search.confirmedAt,
@@ -125,7 +133,7 @@ export class DqliteClient {
       local: this.#local,
       pool: this.pool,
       writers: this.#writers,
-      barrier: this.#barrier,
+      terms,
       deadlineMs: this.deadlineMs,
       retried: (error) => this.#calls.countRetry(error),
       transactionChanged: (isOpen) => options.onTransaction?.(isOpen),
@@ -288,7 +296,8 @@ export class DqliteClient {
       const { consistency, maxStalenessMs, sharedCommit, priority, internal } = options;
       const lease = await this.acquire({ ...rest, write, consistency, priority, internal });
       try {
-        await lease.begin(options.mode, { ...rest, consistency, maxStalenessMs, sharedCommit });
+        const begin = { consistency, maxStalenessMs, sharedCommit, confirmsAtEnd: true };
+        await lease.begin(options.mode, { ...rest, ...begin });
         isStarted = true;
         const result = await rollingBackOnError(lease, work);
         await lease.commitAndFinish({
@@ -345,11 +354,11 @@ export class DqliteClient {
       this.#closed = new DqliteError('CLOSED', { what: `The client of '${this.database}'` });
       this.pool.close(this.#closed);
       this.#writers.close(this.#closed);
-      this.#barrier.close(this.#closed);
       this.#ownSearch?.close();
     }
     const grace = new Deadline({ deadlineMs: CLOSE_GRACE_MS });
     await Promise.all([this.pool.drain(CLOSE_GRACE_MS), this.#local.close(this.#closed, grace)]);
+    await this.#ownTerms?.close();
   }
 
   /** Runs a statement in its own transaction. A write acquires the write lock first. */
@@ -359,7 +368,7 @@ export class DqliteClient {
     rejectTransactionControl(statement);
     return new Promise((done, failed) => {
       const caller = { done, failed };
-      if (!statement.writes) return this.#calls.perform(call, caller, () => undefined);
+      if (!statement.writes) return this.#calls.perform(call, caller);
       const perform = (): void => this.#calls.perform(call, caller, () => this.#writers.release());
       return void this.#writers.request(deadline, perform, failed);
     });
@@ -424,7 +433,11 @@ export async function lockWrites(
   const rest = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
   const lease = await client.acquire({ ...rest, write: true, internal: true });
   try {
-    await lease.begin('immediate', { ...rest, deadlineMs: deadline.remainingMs });
+    await lease.begin('immediate', {
+      ...rest,
+      deadlineMs: deadline.remainingMs,
+      consistency: 'leader',
+    });
   } catch (error) {
     await lease.release();
     throw error;

@@ -7,7 +7,7 @@ export type {
   TransactionOptions,
 } from './client-options.js';
 export { ClientLease } from './client-lease.js';
-export type { StatementOptions } from './leader/statement-options.js';
+export type { Consistency, StatementOptions } from './leader/statement-options.js';
 export {
   DqliteConnection,
   type ConnectOptions,
@@ -17,7 +17,6 @@ export {
 export type { WaitOptions } from './deadline.js';
 export type { QueryResult } from './connection/exchanges.js';
 export { LeaderConnector } from './leader/leader-connector.js';
-export type { Consistency } from './leader/read-barrier.js';
 export { isRetryable } from './leader/retry.js';
 export type { StreamedRow } from './connection/row-buffer.js';
 export type { SqlBatchStatement, SqlStatement, StepResult } from './connection/sequence.js';

@@ -59,7 +59,7 @@ export class DqliteEngine implements SqlEngine {
 
   /** @throws DqliteError `NO_LEADER`, or any other error that keeps the client from reaching the database */
   async open(options?: SqlCallOptions): Promise<void> {
-    await this.client.query('SELECT 1', [], options);
+    await this.client.query('SELECT 1', [], { ...options, consistency: 'leader' });
     this.opened = true;
   }
 

@@ -11,7 +11,7 @@ export interface SqlCallOptions {
   readonly deadlineMs?: number;
   /**
    * The consistency level of a statement outside a transaction, or of a transaction that is beginning. Default
-   * `leader`. The embedded engine has a single copy of the data, and is always linearizable.
+   * `linearizable`. The embedded engine has a single copy of the data, and is always linearizable.
    */
   readonly consistency?: Consistency;
   /**
@@ -43,6 +43,11 @@ export interface SqlCallOptions {
    * The embedded engine ignores it.
    */
   readonly sharedCommit?: boolean;
+  /**
+   * @internal Whether the caller of a write transaction that is beginning reports no outcome before `commit()` or
+   * `rollback()` has succeeded. The leader is then confirmed at the end, which costs nothing if the transaction writes.
+   */
+  readonly confirmsAtEnd?: boolean;
   /**
    * Whether a write outside a transaction uses a group commit even if it is alone, so that the client can find out its
    * outcome after a lost response. That costs two more round trips. Default false.
@@ -116,7 +121,7 @@ export interface SqlConnection extends SqlExecutor {
   /**
    * Rolls the transaction back. Also succeeds if the database has already aborted it.
    *
-   * @throws DqliteError `READS_UNCONFIRMED`, only with `sharedCommit`. The transaction has then been rolled back too.
+   * @throws DqliteError `READS_UNCONFIRMED`, if it may have read stale or provisional data. The transaction has then been rolled back too.
    */
   rollback(options?: SqlCallOptions): Promise<void>;
   /**

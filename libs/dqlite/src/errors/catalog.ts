@@ -255,7 +255,7 @@ export const DQLITE_ERRORS = {
   // Shared commits
   /** The callback's error may depend on [data that was never committed](../explanation/shared-commits.md). */
   READS_UNCONFIRMED: entry(
-    'The transaction was rolled back, and the leader at {address} did not confirm the data that it had read',
+    'The transaction has changed nothing, and no quorum has confirmed the data that it had read from the leader at {address}',
     'transaction',
     'not-executed',
     'retry the transaction',

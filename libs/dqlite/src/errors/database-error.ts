@@ -10,14 +10,18 @@ export function databaseErrorOf(error: unknown): DqliteError | undefined {
   return undefined;
 }
 
+/** Whether the error is a result of the data that the leader had, like the rows of a query. */
+export function dependsOnData(error: unknown): boolean {
+  return isDqliteError(error, 'SQL', 'CONSTRAINT', 'UNEXPECTED_ROW_COUNT');
+}
+
 /**
- * The error with which a transaction rejects after it was rolled back. If its provisional reads are unconfirmed, this
- * replaces every error that the application has created, whatever its cause. The database's own errors never depend on
- * such a read, because the leader delays them. A missed row count can, because the client detects it.
+ * The error with which a transaction rejects after it was rolled back. If its reads are unconfirmed, this replaces every
+ * error that depends on them. That includes every error that the application has created, whatever its cause.
  */
 export function errorAfterRollback(error: unknown, rollbackError: unknown): unknown {
   const isUnconfirmed = databaseErrorOf(rollbackError)?.code === 'READS_UNCONFIRMED';
-  return isUnconfirmed && !isDatabaseError(error) ? rollbackError : error;
+  return isUnconfirmed && !isDatabaseFailure(error) ? rollbackError : error;
 }
 
 /**
@@ -35,9 +39,7 @@ export function errorAfterCommit(what: string, error: unknown): DqliteError {
 }
 
 /** TypeORM's `QueryFailedError` has the database's error in `driverError`. */
-function isDatabaseError(error: unknown): boolean {
-  if (isDqliteError(error, 'UNEXPECTED_ROW_COUNT')) return false;
-  return isDqliteError(
-    error instanceof Error && 'driverError' in error ? error.driverError : error,
-  );
+function isDatabaseFailure(error: unknown): boolean {
+  const cause = error instanceof Error && 'driverError' in error ? error.driverError : error;
+  return isDqliteError(cause) && !dependsOnData(cause);
 }

@@ -8,4 +8,9 @@ export {
 } from './catalog.js';
 export { DqliteError, isDqliteError, type DqliteErrorDetails } from './dqlite-error.js';
 export { errorMessage, ifExists, toError } from './thrown.js';
-export { databaseErrorOf, errorAfterCommit, errorAfterRollback } from './database-error.js';
+export {
+  databaseErrorOf,
+  dependsOnData,
+  errorAfterCommit,
+  errorAfterRollback,
+} from './database-error.js';

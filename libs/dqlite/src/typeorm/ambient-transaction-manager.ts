@@ -58,7 +58,9 @@ export class AmbientTransactionManager extends EntityManager {
     // TypeORM runs these queries on new query runners, whichever manager is called.
     const { consistency } = { ...consistencyOf(this.dataSource.options), ...currentOptions() };
     const preload = (): Promise<Entity | undefined> => super.preload(target, changes);
-    return consistency === 'local' ? withSqlOptions({ consistency: 'leader' }, preload) : preload();
+    return consistency === 'local'
+      ? withSqlOptions({ consistency: 'linearizable' }, preload)
+      : preload();
   }
 
   // Callers see the overloads of `EntityManager`. `Promise<never>` satisfies all of them without repeating them.

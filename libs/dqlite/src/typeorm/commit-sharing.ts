@@ -1,16 +1,22 @@
 /**
- * Applies the data source's option `sharedCommit` to a query runner (docs/explanation/shared-commits.md). It takes effect
- * only within an operation whose outcome the data source delivers itself, so that no provisional read becomes a result.
+ * Tracks the operations of a query runner whose outcome the data source delivers itself. Only their transactions may read
+ * data that is confirmed at their end: the rows of a shared commit (docs/explanation/shared-commits.md), and those of a
+ * leader that may have been replaced.
  */
+import type { SqlCallOptions } from '../engine/engine.js';
 import { errorAfterRollback } from '../errors/index.js';
 
 export class CommitSharing {
   private operations = 0;
   private rollbackError: unknown;
 
-  /** @param options those of the data source */
-  isDefault(options: object): boolean {
-    return this.operations > 0 && Reflect.get(options, 'sharedCommit') === true;
+  /** The defaults of a transaction that is beginning. @param options those of the data source */
+  beginOptions(options: object): SqlCallOptions {
+    const confirmsAtEnd = this.operations > 0;
+    return {
+      confirmsAtEnd,
+      sharedCommit: confirmsAtEnd && Reflect.get(options, 'sharedCommit') === true,
+    };
   }
 
   /** Runs an operation that begins and ends a transaction, and that ignores the error of its rollback. */

@@ -49,7 +49,7 @@ export interface DqliteDataSourceOptions extends Omit<
    * writes of earlier ones before a quorum has stored them. Default false. `withOptions()` overrides this option.
    */
   readonly sharedCommit?: boolean;
-  /** The consistency level of reads. Default `leader`. `withOptions()` overrides this option. */
+  /** The consistency level of reads. Default `linearizable`. `withOptions()` overrides this option. */
   readonly consistency?: Consistency;
   /** How stale a `local` read may be, in milliseconds. Default 5000. `withOptions()` overrides this option. */
   readonly maxStalenessMs?: number;

@@ -62,7 +62,7 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
   protected callOptions(scoped: SqlCallOptions = currentOptions()): SqlCallOptions {
     const callOptions = { ...consistencyOf(this.dataSource.options), ...scoped };
     if (!this.allowsLocalReads) {
-      if (callOptions.consistency === 'local') callOptions.consistency = 'leader';
+      if (callOptions.consistency === 'local') delete callOptions.consistency;
       // Let later local reads see this one, because a save() without changes is acknowledged after its read alone.
       callOptions.advancesLocalReads = true;
     }

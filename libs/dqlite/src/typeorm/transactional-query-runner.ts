@@ -161,8 +161,8 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     if (this.mode !== 'slave') this.disableLocalReads();
     const dedicated = await this.dedicatedConnection(mode === 'immediate');
     try {
-      const sharedCommit = this.sharing.isDefault(this.dataSource.options);
-      await dedicated.begin(mode, { sharedCommit, ...this.callOptions() });
+      const defaults = this.sharing.beginOptions(this.dataSource.options);
+      await dedicated.begin(mode, { ...defaults, ...this.callOptions() });
     } catch (error) {
       if (this.base === undefined) await this.releaseUnlessPinned();
       throw error;

@@ -103,10 +103,12 @@ export function encodeRequest(request: Request): Buffer {
  * @param committed a position that some node has reported. This node applies its log up to there, if it can.
  */
 export function encodePositionRequest(committed?: Position): Buffer {
-  const frame = allocate('leader', 4 * WORD);
+  const frame = allocate('leader', 5 * WORD);
   frame.write(LOCAL_MARKER, HEADER_BYTES + WORD);
   frame.writeBigUInt64LE(BigInt(committed?.index ?? 0), HEADER_BYTES + 2 * WORD);
   frame.writeBigUInt64LE(BigInt(committed?.entryTerm ?? 0), HEADER_BYTES + 3 * WORD);
+  // Ask for the node's identity too.
+  frame[HEADER_BYTES + 4 * WORD] = 1;
   return frame;
 }
 

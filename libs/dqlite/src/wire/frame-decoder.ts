@@ -1,5 +1,5 @@
 /** Splits a byte stream into frames and decodes them, with bounded buffering. */
-import { HEADER_BYTES, POSITION_BYTES, POSITION_FLAG, WORD } from './constants.js';
+import { HEADER_BYTES, IDENTITY_BYTES, POSITION_BYTES, POSITION_FLAG, WORD } from './constants.js';
 import { decodeResponse } from './decode-response.js';
 import { MalformedMessage } from './malformed.js';
 import type { Position, Response } from './messages.js';
@@ -22,6 +22,8 @@ export class FrameDecoder {
   largestBodyBytes = 0;
   /** From the latest response; undefined if that had none. */
   position: Position | undefined;
+  /** The number of responses so far whose own request has committed a Raft entry. */
+  commits = 0;
   #chunks: Buffer[] = [];
   #buffered = 0;
   /** Bytes of the frame being collected, header included; 0 while the header is incomplete. */
@@ -82,9 +84,10 @@ export class FrameDecoder {
       const flags = data.readUInt16LE(offset + 6);
       const start = offset + HEADER_BYTES;
       offset = start + bodyBytes;
-      const end = flags & POSITION_FLAG.present ? offset - POSITION_BYTES : offset;
+      const end = offset - positionBytes(flags);
       if (end <= start) throw new MalformedMessage('a message is too short for its position');
       this.position = end < offset ? readPosition(data, end, flags) : undefined;
+      if (flags & POSITION_FLAG.committed) this.commits++;
       responses.push(decodeResponse(type, data.subarray(start, end), this.#rows));
     }
     if (offset < data.length) this.#keep(data.subarray(offset));
@@ -101,12 +104,20 @@ export class FrameDecoder {
   }
 }
 
-/** Reads 48 bits of each word, which last for centuries. */
+function positionBytes(flags: number): number {
+  if ((flags & POSITION_FLAG.present) === 0) return 0;
+  return POSITION_BYTES + (flags & POSITION_FLAG.identity ? IDENTITY_BYTES : 0);
+}
+
+/** Reads 48 bits of each term and index, which last for centuries. */
 function readPosition(data: Buffer, offset: number, flags: number): Position {
+  const hasIdentity = (flags & POSITION_FLAG.identity) !== 0;
   return {
     term: data.readUIntLE(offset, 6),
     index: data.readUIntLE(offset + WORD, 6),
     entryTerm: data.readUIntLE(offset + 2 * WORD, 6),
     isLeader: (flags & POSITION_FLAG.leader) !== 0,
+    nodeId: hasIdentity ? data.readBigUInt64LE(offset + 3 * WORD) : undefined,
+    configurationIndex: hasIdentity ? data.readUIntLE(offset + 4 * WORD, 6) : undefined,
   };
 }

@@ -16,6 +16,10 @@ export interface Position {
   readonly entryTerm: number;
   /** Whether the node considers itself the leader, and has applied everything that was committed up to its term. */
   readonly isLeader: boolean;
+  /** The engine of version 0.6 reports neither this nor {@link configurationIndex}. */
+  readonly nodeId?: bigint | undefined;
+  /** The index of the node's latest configuration, which need not be committed. */
+  readonly configurationIndex?: number | undefined;
 }
 
 /** A client request (dqlite-protocol.md, "Requests"). */

@@ -192,7 +192,8 @@ export function readRequest(bytes: Buffer): Request & { readonly frameBytes: num
   };
   switch (type) {
     case 'leader':
-      u64();
+      // An unpatched server ignores the request for positions that may follow.
+      at = body.length;
       return finish({ type, schema });
     case 'client':
     case 'remove':

@@ -30,7 +30,8 @@ function recording(executor, levels: Set<string>) {
         return async (options) => recording(await target.acquire(options), levels);
       return (...args) => {
         if (typeof args[0] === 'string' && /^\s*(?:SELECT|deferred)/.test(args[0])) {
-          levels.add(`${args.at(-1).consistency} ${args.at(-1).maxStalenessMs}`);
+          const { consistency = 'linearizable', maxStalenessMs } = args.at(-1);
+          levels.add(`${consistency} ${maxStalenessMs}`);
         }
         return target[name](...args);
       };
@@ -127,7 +128,7 @@ describe.each(ENGINES)('local reads on $name', (engineCase) => {
     });
 
     it.each(Object.keys(WRITES))('do not apply to %s', async (name) => {
-      expect(await levels(WRITES[name])).toEqual(['leader 60000']);
+      expect(await levels(WRITES[name])).toEqual(['linearizable 60000']);
     });
   });
 

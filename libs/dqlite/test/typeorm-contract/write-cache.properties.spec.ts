@@ -92,21 +92,19 @@ const WRITES = fc.record({
 type Write = typeof WRITES extends fc.Arbitrary<infer T> ? T : never;
 
 /** A write, and two that are likely to have its SQL: one with other values, and one for another entity. */
-const SIMILAR_WRITES = fc
-  .tuple(WRITES, WRITES)
-  .map(([write, { row, values, target }]) => [
-    write,
-    {
-      ...write,
-      row,
-      values: {
-        ...write.values,
-        rank: values.rank,
-        ...(write.values.note && { note: values.note }),
-      },
+const SIMILAR_WRITES = fc.tuple(WRITES, WRITES).map(([write, { row, values, target }]) => [
+  write,
+  {
+    ...write,
+    row,
+    values: {
+      ...write.values,
+      rank: values.rank,
+      ...(write.values.note && { note: values.note }),
     },
-    { ...write, target },
-  ]);
+  },
+  { ...write, target },
+]);
 
 async function run(db: DqliteDataSource, { target, row, values, where, method }: Write) {
   const repository = db.getRepository<ObjectLiteral>(target);

@@ -292,7 +292,10 @@ export class GroupCommit {
         .onLeader(deadline, (other) => this.#markers.isCommitted(number, other, deadline))
         .catch(() => undefined);
       if (isCommitted === undefined) return { error: commitError, next: 'unknown' };
-      if (isCommitted) return { outcomes };
+      if (isCommitted) {
+        session.recordCommit();
+        return { outcomes };
+      }
       const error = new DqliteError('LEADERSHIP_LOST', { address }, { cause: commitError });
       return { error, next: 'retry' };
     } catch (error) {

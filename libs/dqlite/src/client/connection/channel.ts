@@ -53,12 +53,17 @@ export class Channel {
   readonly decoder = new FrameDecoder();
   /** Called with the position of each response to a write or within a transaction, before the caller sees it. */
   onPosition: ((position: Position | undefined) => void) | undefined;
+  /** The term of the first position in which the node was the leader. */
+  leaderTerm: number | undefined;
   readonly #stream: Duplex;
   #current: Entry | undefined;
   readonly #queue: Entry[] = [];
   #ended: Error | undefined;
   #paused = false;
   #progress = 0;
+  /** The {@link progress} at which the latest request was sent, and the latest one that has committed a Raft entry. */
+  #sentAt = 0;
+  #committedAt = 0;
   /** The number of responses to skip before that of the outstanding request. */
   #ignoredResponses = 0;
   readonly #watchdog = new Watchdog((now) => this.#expire(now));
@@ -89,6 +94,16 @@ export class Channel {
   /** Increases whenever data is sent or received. If it stays the same, the connection is silent. */
   get progress(): number {
     return this.#progress;
+  }
+
+  /** Whether a request that was sent after `progress` has committed a Raft entry. */
+  hasCommittedSince(progress: number): boolean {
+    return this.#committedAt > progress;
+  }
+
+  /** Records that the latest request has committed a Raft entry. */
+  recordCommit(): void {
+    this.#committedAt = this.#sentAt;
   }
 
   /** Whether the client has paused reading, in which case the server is not the cause of any silence. */
@@ -180,14 +195,19 @@ export class Channel {
 
   #send(entry: Entry): void {
     this.#current = entry;
-    this.#progress++;
+    this.#sentAt = ++this.#progress;
     this.#stream.write(entry.exchange.frame);
   }
 
   #receive(chunk: Buffer): void {
     this.#progress++;
     try {
-      for (const response of this.decoder.push(chunk)) this.#deliver(response);
+      const { decoder } = this;
+      const { commits } = decoder;
+      const responses = decoder.push(chunk);
+      if (decoder.commits > commits) this.recordCommit();
+      if (decoder.position?.isLeader === true) this.leaderTerm ??= decoder.position.term;
+      for (const response of responses) this.#deliver(response);
     } catch (error) {
       this.destroy(this.#toFatalError(error));
     }

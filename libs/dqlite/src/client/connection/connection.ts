@@ -234,6 +234,21 @@ export class DqliteConnection {
     return this.#channel.decoder.position;
   }
 
+  /** @internal The term in which the node leads for this connection; undefined until a position has shown it. */
+  get leaderTerm(): number | undefined {
+    return this.#channel.leaderTerm;
+  }
+
+  /** @internal Whether a statement can be confirmed after it has run, because {@link hasCommittedSince} is exact. */
+  get reportsCommits(): boolean {
+    return this.leaderTerm !== undefined && this.position?.nodeId !== undefined;
+  }
+
+  /** @internal Whether a request that was sent after `progress` has committed a Raft entry. */
+  hasCommittedSince(progress: number): boolean {
+    return this.#channel.hasCommittedSince(progress);
+  }
+
   /**
    * @internal Makes the pinned engine report its position with every response. The connection must be idle.
    *

@@ -278,6 +278,11 @@ export class SqlSession {
     }
   }
 
+  /** Records that the last batch was committed, although its response was lost. */
+  recordCommit(): void {
+    this.#channel.recordCommit();
+  }
+
   async #sendBatch({ first, verify, writes, deadline }: BatchRequest): Promise<readonly Outcome[]> {
     const all = [...first, ...writes];
     for (const { statement } of all.flat()) this.#transaction.sending(statement);

@@ -1,18 +1,19 @@
 /** Runs a client's statements on the leader or on the local copy, and retries them when that is safe. */
-import { isDqliteError, type DqliteError } from '../../errors/index.js';
+import { dependsOnData, isDqliteError, type DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 import type { Receiver } from '../connection/exchanges.js';
 import type { SqlSession } from '../connection/sql-session.js';
 import type { Deadline } from '../deadline.js';
+import type { FifoLock } from '../fifo-lock.js';
 import type { LocalPool } from '../local/local-pool.js';
 import type { LocalRead } from '../local/read-options.js';
 import type { Statement } from '../sql/statement.js';
 import type { LeaderConnector } from './leader-connector.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
 import { classifyLostRead } from './lost-reads.js';
-import type { ReadBarrier } from './read-barrier.js';
 import { isRetryable, retrying } from './retry.js';
 import type { StatementOptions } from './statement-options.js';
+import type { TermCheck } from './term-check.js';
 
 /** A statement to run, and the function that sends it. */
 export interface Call<T> {
@@ -30,7 +31,16 @@ export interface CallRunnerDeps {
   readonly pool: LeaderPool;
   readonly local: LocalPool;
   readonly connector: LeaderConnector;
-  readonly barrier: ReadBarrier;
+  readonly terms: TermCheck;
+  /** The client's write lock for this database. */
+  readonly writers: FifoLock;
+}
+
+/** A write's hold on the write lock. */
+interface LockHold {
+  isHeld: boolean;
+  /** Does nothing unless the lock is held. */
+  readonly release: () => void;
 }
 
 export class CallRunner {
@@ -44,39 +54,61 @@ export class CallRunner {
     this.#what = `A request to the database '${deps.database}'`;
   }
 
-  /** Runs the call until it succeeds or fails permanently. Calls `onSettled` before it notifies `caller`. */
-  perform<T>(call: Call<T>, caller: Receiver<T>, onSettled: () => void): void {
-    this.#attempt(call, {
+  /**
+   * Runs the call until it succeeds or fails permanently.
+   *
+   * @param releaseLock given by a caller that holds the write lock. It is called before `caller` is notified.
+   */
+  perform<T>(call: Call<T>, caller: Receiver<T>, releaseLock?: () => void): void {
+    const lock: LockHold | undefined = releaseLock && {
+      isHeld: true,
+      release: () => {
+        if (lock?.isHeld !== true) return;
+        lock.isHeld = false;
+        releaseLock();
+      },
+    };
+    this.#attempt(call, lock, {
       done: (result) => {
         // This sends the next writer's request before the caller sees its result.
-        onSettled();
+        lock?.release();
         caller.done(result);
       },
       failed: (reason) => {
-        this.#retry(call, reason).finally(onSettled).then(caller.done, caller.failed);
+        this.#retry(call, lock, reason).finally(lock?.release).then(caller.done, caller.failed);
       },
     });
   }
 
   /** Continues after a failed first attempt, and retries if that is safe. */
-  #retry<T>(call: Call<T>, firstError: unknown): Promise<T> {
+  #retry<T>(call: Call<T>, lock: LockHold | undefined, firstError: unknown): Promise<T> {
     let isFirst = true;
-    return this.attempts(call.deadline, call.options, () => {
-      if (!isFirst) {
-        return new Promise<T>((done, failed) => this.#attempt(call, { done, failed }));
+    return this.attempts(call.deadline, call.options, async () => {
+      if (isFirst) {
+        isFirst = false;
+        throw firstError;
       }
-      isFirst = false;
-      return Promise.reject(firstError);
+      if (lock?.isHeld === false) {
+        await this.#deps.writers.acquire(call.deadline);
+        lock.isHeld = true;
+      }
+      return new Promise<T>((done, failed) => this.#attempt(call, lock, { done, failed }));
     });
   }
 
   /** Makes one attempt. The connection returns to the pool before the receiver is notified. */
-  #attempt<T>(call: Call<T>, { done, failed }: Receiver<T>): void {
+  #attempt<T>(call: Call<T>, lock: LockHold | undefined, { done, failed }: Receiver<T>): void {
     const { statement, deadline, options, read, send } = call;
-    const { pool, local, barrier } = this.#deps;
+    const { pool, local, terms } = this.#deps;
+    const ticket = terms.begin();
+    const isLinearizable = read === undefined && options?.consistency !== 'leader';
+    if (isLinearizable && !statement.writes) terms.askEarly(ticket);
     const use = (pooled: PooledConnection): void => {
       const { connection } = pooled;
+      const { progress } = connection;
       const acquiredAt = performance.now();
+      const needsCheck = read ? local.needsTermCheck(read, connection) : isLinearizable;
+      const checksAfter = needsCheck && connection.reportsCommits;
       const fail = (error: unknown): void => {
         // A call that has spent its time in this client's queues says nothing about the leader when it times out.
         const hadTime = !deadline.isOver || acquiredAt < deadline.at - deadline.ms / 2;
@@ -84,26 +116,36 @@ export class CallRunner {
         pooled.release();
         failed(error);
       };
+      const deliver = <Outcome>(notify: (outcome: Outcome) => void, outcome: Outcome): void => {
+        if (!checksAfter || connection.hasCommittedSince(progress)) {
+          pooled.release();
+          return notify(outcome);
+        }
+        const confirming = terms.confirm(ticket, connection, deadline, pooled.release);
+        if (confirming === undefined) return notify(outcome);
+        // The call has changed nothing, so other writers need not wait for it, and it can be retried.
+        lock?.release();
+        return void confirming.then(() => notify(outcome), failed);
+      };
       const start = (): void => {
         const sentAt = performance.now();
         try {
           send(connection.session, {
             done: (result) => {
               if (read !== undefined || options?.advancesLocalReads) local.answered(connection);
-              pooled.release();
-              done(result);
+              deliver(done, result);
             },
             failed: (error) =>
-              fail(classifyLostRead(error, { statement, connection, sentAt, deadline })),
+              dependsOnData(error)
+                ? deliver(failed, error)
+                : fail(classifyLostRead(error, { statement, connection, sentAt, deadline })),
           });
         } catch (error) {
           fail(error);
         }
       };
-      const needsBarrier = read
-        ? local.needsBarrier(read, connection)
-        : options?.consistency === 'linearizable';
-      if (needsBarrier) void barrier.pass(connection, deadline).then(start, fail);
+      if (needsCheck && !checksAfter)
+        void terms.confirmAhead(ticket, connection, deadline).then(start, fail);
       else start();
     };
     const useLeader = (): void =>

@@ -1,4 +1,4 @@
-/** Confirms with a quorum that a node is still the leader, so that a following read on it is not stale. */
+/** Confirms a leader with a commit. The term check uses it if too few voters can report their terms. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { untilAbort } from '../../until-abort.js';
 import type { Dial } from '../../values.js';
@@ -6,18 +6,7 @@ import { DqliteConnection } from '../connection/connection.js';
 import { Deadline } from '../deadline.js';
 import { retrying } from './retry.js';
 
-/**
- * The consistency level of a read.
- *
- * - `leader`: reads the state that the presumed leader has applied. A partitioned leader keeps serving reads until it
- *   notices the partition, for at most two election timeouts (6 s by default). Such a stale read can miss
- *   acknowledged writes.
- * - `linearizable`: sees every write that was acknowledged before the call began. Costs one Raft commit, which
- *   concurrent calls of a client share, and fails without a quorum.
- * - `local`: reads this member's own copy, which is at most `maxStalenessMs` out of date. It sees every write that this
- *   member has acknowledged, and never goes backwards. A member without a usable copy reads from the leader.
- */
-export type Consistency = 'leader' | 'linearizable' | 'local';
+export const CONFIRMING = 'Confirming the leader with a quorum';
 
 /** A separate database. Its commits go through the same Raft log, but do not wait for the application's writers. */
 export const BARRIER_DATABASE = 'read-barrier';
@@ -28,38 +17,38 @@ const CREATE =
 const PASS =
   'INSERT INTO barrier (id, passed) VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET passed = passed + 1';
 
-export interface ReadBarrierOptions {
-  readonly dial: Dial;
-  /** Timeout of a barrier commit, in milliseconds. */
-  readonly deadlineMs: number;
-}
-
 export class ReadBarrier {
-  readonly #options: ReadBarrierOptions;
+  readonly #dial: Dial;
   readonly #barriers = new Map<string, NodeBarrier>();
   #closed: DqliteError | undefined;
 
-  constructor(options: ReadBarrierOptions) {
-    this.#options = options;
+  constructor(dial: Dial) {
+    this.#dial = dial;
   }
 
   /**
-   * Resolves when the node of `connection` has committed and applied an entry that was proposed after this call. Later
-   * reads on `connection` see every write that was acknowledged before the call. This holds only for that connection,
-   * because another one may reach a different node, or the same node after a restart.
+   * Resolves when the node of a connection has committed and applied an entry that was proposed after this call, in the
+   * connection's term if that is known. This confirms only that connection, because another one may reach a different
+   * node, or the same node after a restart.
    *
    * @throws DqliteError NOT_LEADER, LEADERSHIP_LOST or CONNECTION_LOST if the node is not the leader; TIMEOUT; ABORTED
    */
-  async pass({ address }: DqliteConnection, deadline: Deadline): Promise<void> {
+  async pass(
+    { address, leaderTerm }: Pick<DqliteConnection, 'address' | 'leaderTerm'>,
+    deadline: Deadline,
+  ): Promise<void> {
     if (this.#closed !== undefined) throw this.#closed;
     let barrier = this.#barriers.get(address);
     if (barrier === undefined) {
-      barrier = new NodeBarrier(address, this.#options);
+      barrier = new NodeBarrier(address, this.#dial);
       this.#barriers.set(address, barrier);
     }
     const timeout = deadline.toSignal();
-    const hasPassed = await untilAbort(barrier.pass(), timeout.signal).finally(timeout.dispose);
-    if (!hasPassed) throw deadline.error('Confirming the leader for a read');
+    const committed = barrier.pass();
+    if (!(await untilAbort(committed, timeout.signal).finally(timeout.dispose)))
+      throw deadline.error(CONFIRMING);
+    if (leaderTerm !== undefined && (await committed) !== leaderTerm)
+      throw new DqliteError('LEADERSHIP_LOST', { address });
   }
 
   /** Fails the calls that wait for the node at `address`, which is silent and has been replaced as leader. */
@@ -79,19 +68,19 @@ export class ReadBarrier {
 /** The barrier on one node. At most one commit runs at a time, and callers that arrive meanwhile share the next one. */
 class NodeBarrier {
   readonly #address: string;
-  readonly #options: ReadBarrierOptions;
+  readonly #dial: Dial;
   #connection: DqliteConnection | undefined;
   readonly #closing = new AbortController();
-  #running: Promise<void> = Promise.resolve();
-  #next: Promise<void> | undefined;
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<number | undefined> | undefined;
 
-  constructor(address: string, options: ReadBarrierOptions) {
+  constructor(address: string, dial: Dial) {
     this.#address = address;
-    this.#options = options;
+    this.#dial = dial;
   }
 
-  /** Settles with a commit that begins after this call. */
-  pass(): Promise<void> {
+  /** Settles with a commit that begins after this call. @returns the node's term, if it reports one */
+  pass(): Promise<number | undefined> {
     this.#next ??= this.#afterRunning();
     return this.#next;
   }
@@ -107,23 +96,24 @@ class NodeBarrier {
     this.#connection = undefined;
   }
 
-  async #afterRunning(): Promise<void> {
+  async #afterRunning(): Promise<number | undefined> {
     await this.#running.catch(() => undefined); // Its own callers get the error.
     const round = this.#commit();
     this.#running = round;
     this.#next = undefined;
-    await round;
+    return round;
   }
 
-  async #commit(): Promise<void> {
+  async #commit(): Promise<number | undefined> {
     const { signal } = this.#closing;
-    const deadline = new Deadline({ deadlineMs: this.#options.deadlineMs, signal });
+    const deadline = new Deadline({ signal });
     const what = `Confirming that the node at ${this.#address} is the leader`;
     const mayRetry = ({ code }: DqliteError): boolean => code === 'BUSY';
     try {
-      await retrying({ deadline, what, mayRetry }, async () => {
+      return await retrying({ deadline, what, mayRetry }, async () => {
         const connection = await this.#open(deadline);
         await connection.exec(PASS, [], { deadlineMs: deadline.remainingMs, signal });
+        return connection.position?.term;
       });
     } catch (error) {
       this.#disconnect();
@@ -137,12 +127,14 @@ class NodeBarrier {
    * Connects to this node even if it is no longer the leader. A barrier on another node would prove nothing about it.
    */
   async #open(deadline: Deadline): Promise<DqliteConnection> {
-    if (this.#connection?.closed === false) return this.#connection;
+    if (this.#connection?.isReusable === true) return this.#connection;
+    this.#disconnect();
     const wait = { deadlineMs: deadline.remainingMs, signal: deadline.signal };
-    const { dial } = this.#options;
-    const connection = await DqliteConnection.connect({ ...wait, dial, address: this.#address });
+    const node = { dial: this.#dial, address: this.#address };
+    const connection = await DqliteConnection.connect({ ...wait, ...node });
     try {
       await connection.open(BARRIER_DATABASE, wait);
+      connection.enablePositions();
       await connection.exec(CREATE, [], wait);
     } catch (error) {
       connection.close();

@@ -1,4 +1,15 @@
-import type { Consistency } from './read-barrier.js';
+/**
+ * The consistency level of a read, and of any other outcome that changes nothing.
+ *
+ * - `linearizable`, the default: reflects every write that was acknowledged before the call began, and fails without a
+ *   quorum. If you name this level, the callback of a write transaction cannot read stale rows either.
+ * - `leader`: reads the state that the presumed leader has applied. A partitioned leader keeps serving reads until it
+ *   notices the partition, for at most two election timeouts (6 s by default). Such a stale read can miss
+ *   acknowledged writes.
+ * - `local`: reads this member's own copy, which is at most `maxStalenessMs` out of date. It sees every write that this
+ *   member has acknowledged, and never goes backwards. A member without a usable copy reads from the leader.
+ */
+export type Consistency = 'leader' | 'linearizable' | 'local';
 
 /** Options for one statement. */
 export interface StatementOptions {
@@ -11,7 +22,7 @@ export interface StatementOptions {
   readonly idempotent?: boolean | undefined;
   /**
    * The consistency level of the statement. On BEGIN it applies to the whole transaction, and it is ignored inside one.
-   * Default `leader`.
+   * Default `linearizable`.
    */
   readonly consistency?: Consistency | undefined;
   /**
@@ -36,6 +47,11 @@ export interface StatementOptions {
    * their writes before a quorum has stored them. Default false.
    */
   readonly sharedCommit?: boolean | undefined;
+  /**
+   * @internal Whether the caller of an immediate transaction that is beginning reports no outcome before `commit()` or
+   * `rollback()` has succeeded. The leader is then confirmed at the end, which costs nothing if the transaction writes.
+   */
+  readonly confirmsAtEnd?: boolean | undefined;
   /**
    * Whether a write outside a transaction uses a group commit even if it is alone, so that the client can find out its
    * outcome after a lost response. That costs two more round trips. Needs the client's `groupCommit`. Default false.

@@ -84,8 +84,8 @@ export class LocalPool {
     return undefined;
   }
 
-  /** Whether `read` needs a barrier on `connection`, whose node may be a deposed leader. */
-  needsBarrier(read: LocalRead, { isLocal, position }: DqliteConnection): boolean {
+  /** Whether `read` needs the term check on `connection`, whose node may be a deposed leader. */
+  needsTermCheck(read: LocalRead, { isLocal, position }: DqliteConnection): boolean {
     if (isLocal) return false;
     const needed = this.#options.replica?.positionFor(read);
     return needed === undefined || position?.isLeader !== true || position.term < needed.term;

@@ -4,6 +4,7 @@ import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';
 import type { Position } from '../../wire/index.js';
 import { DqliteConnection } from '../connection/connection.js';
+import type { WaitOptions } from '../deadline.js';
 import { timingFor, votersOf, type Candidate } from '../leader/poll-schedule.js';
 
 /** What one node reports at one instant. */
@@ -50,10 +51,17 @@ export class PositionPoll {
   /** Returns undefined if the node does not respond. */
   async ask(address: string): Promise<NodeReport | undefined> {
     if (this.#isClosed) return undefined;
-    const report = this.#request(address);
+    const report = this.#report(address);
     // Let the request outlast its caller, because ending it would cost a busy node another handshake.
     if (this.#timeoutMs() === POLL_TIMEOUT_MS) return report;
     return (await untilAbort(report, timeLimit(POLL_TIMEOUT_MS))) ? report : undefined;
+  }
+
+  /** Like {@link ask}, with the cheapest request. It repeats a failed dial, so the caller must limit its attempts. */
+  async positionOf(address: string): Promise<Position | undefined> {
+    if (this.#isClosed) return undefined;
+    if (this.#peers.get(address)?.isUnreachable === true) this.#peers.delete(address);
+    return (await this.#request(address, (node, wait) => node.leader(wait)))?.position;
   }
 
   /** Asks the given nodes and the voters that they name. Resolves as soon as the reports confirm a leader. */
@@ -89,15 +97,24 @@ export class PositionPoll {
     this.keepOnly([]);
   }
 
-  async #request(address: string): Promise<NodeReport | undefined> {
+  async #report(address: string): Promise<NodeReport | undefined> {
+    const response = await this.#request(address, (node, wait) => node.cluster(wait));
+    return response && { address, members: response.body, position: response.position };
+  }
+
+  async #request<Body>(
+    address: string,
+    send: (connection: DqliteConnection, options: WaitOptions) => Promise<Body>,
+  ): Promise<{ body: Body; position: Position | undefined } | undefined> {
     const connection = await (this.#peers.get(address) ?? this.#connect(address)).connection;
-    return connection?.cluster({ deadlineMs: this.#timeoutMs() }).then(
-      (members) => {
-        if (!connection.isAwaitingResponse && !connection.isReusable) connection.close();
-        return { address, members, position: connection.position };
-      },
-      () => undefined,
-    );
+    if (connection === undefined) return undefined;
+    try {
+      const body = await send(connection, { deadlineMs: this.#timeoutMs() });
+      if (!connection.isAwaitingResponse && !connection.isReusable) connection.close();
+      return { body, position: connection.position };
+    } catch {
+      return undefined;
+    }
   }
 
   #timeoutMs(): number {

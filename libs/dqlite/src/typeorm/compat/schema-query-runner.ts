@@ -33,7 +33,7 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
   }
 
   /**
-   * Makes this runner treat the level `local` as `leader` from now on, because its reads decide what is written. A read
+   * Makes this runner use the default level instead of `local` from now on, because its reads decide what is written. A read
    * transaction that has begun keeps its snapshot.
    */
   disableLocalReads(): void {
