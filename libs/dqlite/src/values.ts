@@ -33,6 +33,20 @@ export type SqlParameter =
   | StoredText
   | StoredReal;
 
+/** Whether the value is a date or a byte array, which its owner can change in place. */
+export function isMutableParameter(value: unknown): value is Date | Uint8Array | ArrayBuffer {
+  return value instanceof Date || value instanceof Uint8Array || value instanceof ArrayBuffer;
+}
+
+/** Copies a date or a byte array, because the caller may change it while its statement waits. Returns any other value. */
+export function copyParameter<T>(value: T): T;
+export function copyParameter(value: unknown): unknown {
+  if (!isMutableParameter(value)) return value;
+  if (value instanceof Date) return new Date(value);
+  if (value instanceof ArrayBuffer) return value.slice(0);
+  return Buffer.isBuffer(value) ? Buffer.from(value) : new Uint8Array(value);
+}
+
 /**
  * A node's role in the Raft configuration. A voter votes and replicates the log, a stand-by only replicates it, and a
  * spare does neither (dqlite-protocol.md, "Requests").

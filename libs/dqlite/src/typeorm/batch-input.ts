@@ -2,14 +2,16 @@
 import { type Driver, InstanceChecker, QueryFailedError, TypeORMError } from 'typeorm';
 import { atStatement, classifyBatched } from '../client/connection/sequence.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
+import { copyParameter } from '../values.js';
 import {
   type Builder,
   checkBatchable,
-  copyOf,
+  deepCopyOf,
   isBuilder,
   runnerOf,
 } from './compat/batched-builder.js';
 import { parameterizedSql } from './compat/display-sql.js';
+import { type PendingRows, SavedRows } from './compat/saved-rows.js';
 import type { BuiltQuery } from './read-back.js';
 import type { TransactionLevel } from './transaction-level.js';
 import { ambientLevel } from './transaction-scope.js';
@@ -18,6 +20,8 @@ import { TransactionalQueryRunner } from './transactional-query-runner.js';
 export interface BatchInput {
   /** A copy, because the caller may change its builder or its parameters after the call. */
   readonly source: Builder | BuiltQuery;
+  /** Defined for a builder that writes. */
+  readonly rows?: SavedRows;
   readonly writes: boolean;
   readonly expectAffected: number | undefined;
 }
@@ -27,7 +31,21 @@ export function parseBatch(statements: unknown, driver: Driver): BatchInput[] {
   if (!Array.isArray(statements))
     throw new DqliteError('MISUSE', { what: 'batch()', reason: 'pass an array of statements' });
   const level = ambientLevel(driver);
-  return Array.from(statements, (it: unknown, index) => parseInput(it, index, driver, level));
+  const pending: PendingRows = new Map(level?.writes?.pendingRows);
+  return Array.from(statements, (it: unknown, index) =>
+    withRows(parseInput(it, index, driver, level), pending, false),
+  );
+}
+
+/** Records the rows of a builder that writes. See {@link SavedRows} for the parameters. */
+export function withRows(
+  input: BatchInput,
+  pending: PendingRows,
+  isOwnMoment: boolean,
+): BatchInput {
+  const { source, writes } = input;
+  if (!writes || !isBuilder(source)) return input;
+  return { ...input, rows: new SavedRows(source, pending, isOwnMoment) };
 }
 
 /** @param level the transaction in which the statement will run */
@@ -76,9 +94,9 @@ function parseSql(
 ): Omit<BatchInput, 'expectAffected'> {
   const sent = parameterizedSql(sql, parameters);
   // The array of `getQueryAndParameters()` is kept, because it identifies the conversions.
-  const source: BuiltQuery = [sql, sent.values === parameters ? [...parameters] : parameters];
+  const values = sent.values === parameters ? parameters.map(copyParameter) : parameters;
   try {
-    return { source, writes: classifyBatched(sent.sql).writes };
+    return { source: [sql, values], writes: classifyBatched(sent.sql).writes };
   } catch (error) {
     throw withIndex(new QueryFailedError(sql, parameters, toError(error)), index);
   }
@@ -96,7 +114,7 @@ function parseBuilder(
   } catch (error) {
     throw withIndex(error, index);
   }
-  return { source: copyOf(builder), writes: !InstanceChecker.isSelectQueryBuilder(builder) };
+  return { source: deepCopyOf(builder), writes: !InstanceChecker.isSelectQueryBuilder(builder) };
 }
 
 function checkOwner(

@@ -37,7 +37,12 @@ export async function runEach(
   inputs: readonly BatchInput[],
 ): Promise<unknown[]> {
   const results: unknown[] = [];
-  for (const [index, input] of inputs.entries()) results.push(await runOne(runner, input, index));
+  for (const { rows } of inputs) rows?.restore();
+  for (const [index, input] of inputs.entries()) {
+    input.rows?.restore();
+    results.push(await runOne(runner, input, index));
+    input.rows?.complete();
+  }
   return results;
 }
 

@@ -25,6 +25,7 @@ export async function runPipelined(
   inputs: readonly BatchInput[],
   undoesFailure = true,
 ): Promise<unknown[] | undefined> {
+  for (const { rows } of inputs) rows?.restore();
   const pending = inputs.map((input) => new PendingStatement(input));
   if (!(await buildAll(runner, pending))) return undefined;
   const writes = inputs.some((it) => it.writes);
@@ -32,8 +33,11 @@ export async function runPipelined(
     const results = await sendWithFallbacks(runner, pending);
     const values: unknown[] = [];
     try {
-      for (const [index, result] of results.entries())
-        values.push(await pending[index]?.finish(result));
+      for (const [index, result] of results.entries()) {
+        const value = await pending[index]?.finish(result);
+        inputs[index]?.rows?.complete();
+        values.push(value);
+      }
     } catch (error) {
       const indexed = withIndex(error, values.length);
       throw isCommitted ? errorAfterCommit('The batch', indexed) : indexed;

@@ -11,6 +11,7 @@ import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlExecutor, SqlResult, SqlRow } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
+import { copyParameter } from '../values.js';
 import { errorAfterWrite } from './compat/autocommit.js';
 import { cacheable } from './compat/bigint-json.js';
 import { hasGeneralSubscriber } from './compat/listeners.js';
@@ -80,7 +81,9 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     this.assertNotReleased();
     if (!Array.isArray(parameters)) throw namedPlaceholdersError();
     void this.driver.engine;
-    const values: unknown[] = parameters;
+    // Copy the parameters of plain SQL, because the statement can wait for subscribers or for a lock.
+    const isPlain = parameterizedSql(sql, parameters).values === parameters;
+    const values: unknown[] = isPlain ? parameters.map(copyParameter) : parameters;
     let isExecuted = false;
     try {
       const result = await runWithEvents(this, sql, values, async () => {

@@ -11,6 +11,7 @@ import type { SqlConnection, SqlRow } from '../engine/engine.js';
 import { DqliteError } from '../errors/index.js';
 import { afterMicrotasks, nextTurn } from '../timers.js';
 import { BufferedRows } from './buffered-rows.js';
+import type { PendingRows } from './compat/saved-rows.js';
 
 /** Subjects of the message when a wait times out. */
 const WAITING_FOR_CHILD =
@@ -29,6 +30,7 @@ export interface LevelOwner {
 
 /** The writes that an optimistic transaction has postponed. */
 export interface WriteQueue {
+  readonly pendingRows: PendingRows;
   /**
    * Starts them. Statements that reach the level after this call wait for them, so the caller need not.
    *

@@ -9,6 +9,7 @@ import {
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { DqliteError } from '../../errors/index.js';
+import { copyParameter } from '../../values.js';
 import { type InterceptedQuery, interceptQuery } from './execute-hooks.js';
 
 export type Builder = QueryBuilder<ObjectLiteral>;
@@ -42,9 +43,33 @@ export function copyOf(builder: Builder): Builder {
   return copy;
 }
 
-/** Copies the values of an update that runs later. An insert keeps its entities, because it completes them. */
-export function detachUpdateValues({ expressionMap: map }: Builder): void {
-  if (map.queryType === 'update' && map.valuesSet) map.valuesSet = { ...map.valuesSet };
+/** Like {@link copyOf}, but shares nothing that the application can change, except the rows (`saved-rows.ts`). */
+export function deepCopyOf(builder: Builder): Builder {
+  const copy = copyOf(builder);
+  const { expressionMap: map } = copy;
+  const { parameters, insertColumns, returning, onUpdate, orderBys, insertFromSelect } = map;
+  Object.assign(map, {
+    ...copyData({ parameters, insertColumns, returning, onUpdate, orderBys }),
+    insertFromSelect: insertFromSelect && deepCopyOf(insertFromSelect),
+    commonTableExpressions: map.commonTableExpressions.map(({ alias, options, queryBuilder }) => ({
+      alias,
+      options: copyData(options),
+      queryBuilder: typeof queryBuilder === 'string' ? queryBuilder : deepCopyOf(queryBuilder),
+    })),
+  });
+  return copy;
+}
+
+/** Copies arrays, plain objects, dates and byte arrays. @param parents ends the recursion in a cycle */
+function copyData<T>(value: T, parents?: readonly unknown[]): T;
+function copyData(value: unknown, parents: readonly unknown[] = []): unknown {
+  if (typeof value !== 'object' || value === null || parents.includes(value)) return value;
+  const path = [...parents, value];
+  if (Array.isArray(value)) return value.map((it: unknown) => copyData(it, path));
+  if (Object.getPrototypeOf(value) !== Object.prototype) return copyParameter(value);
+  const copy: Record<string, unknown> = { ...value };
+  for (const name of Object.keys(copy)) copy[name] = copyData(copy[name], path);
+  return copy;
 }
 
 /** @throws DqliteError `STATEMENT_REFUSED` unless one query gives the builder's result */

@@ -37,12 +37,13 @@ import { codecOf, decodeValue, encodeValue } from '../dialects/values.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { JoinedQueryRunner } from '../joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
-import { InvalidValue } from '../parameters.js';
+import { InvalidValue, PreparedValue } from '../parameters.js';
 import { portStatement } from '../ported/ported-statements.js';
 import { typeName } from '../ported/declarations.js';
 import { portedFrom } from '../ported/ported-from.js';
 import { currentOptions } from '../query-options.js';
 import { ambientLevel } from '../transaction-scope.js';
+import { copyParameter } from '../../values.js';
 import { displaySql } from './display-sql.js';
 
 /** TypeORM's default for its date columns, which has only seconds. */
@@ -174,9 +175,11 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   override preparePersistentValue(value: unknown, column: ColumnMetadata): unknown {
+    if (value instanceof PreparedValue) return value.value;
     const codec = codecOf(column);
-    if (codec !== undefined) return encodeValue(value, column, codec);
-    const prepared: unknown = super.preparePersistentValue(value, column);
+    // Copy bytes, because an insert can wait for the table's definition before it sends them.
+    if (codec !== undefined) return copyParameter(encodeValue(value, column, codec));
+    const prepared: unknown = copyParameter(super.preparePersistentValue(value, column));
     // Detect an invalid date, which TypeORM formats like any other.
     if (holdsTime(column) && typeof prepared === 'string' && /^0?N?aN\b/.test(prepared)) {
       return new InvalidValue('it is an invalid date', 'time');

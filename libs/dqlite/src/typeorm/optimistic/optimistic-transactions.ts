@@ -23,8 +23,8 @@ import { QueuedWrites } from './queued-writes.js';
 export interface OptimisticWrites {
   /**
    * Adds statements as `batch()` takes them. They run in order at the commit, or before the next direct write such as
-   * `save()`. Until then, reads do not see them, and their entities have no generated values. Do not change an
-   * entity, or an object among an update's values, after you have added its statement.
+   * `save()`. Until then, reads do not see them, and their entities have no generated values. A statement keeps the
+   * values that it has now.
    *
    * @throws DqliteError `MISUSE` for an invalid statement, in a nested transaction, or after the callback has ended
    */

@@ -6,9 +6,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { Deadline } from '../../client/deadline.js';
 import { DqliteError } from '../../errors/index.js';
 import { hasListeners, runEach } from '../batch.js';
-import { type BatchInput, parseInput } from '../batch-input.js';
-import { detachUpdateValues, isBuilder } from '../compat/batched-builder.js';
+import { type BatchInput, parseInput, withRows } from '../batch-input.js';
 import { outsidePersisting } from '../compat/hydrated-values.js';
+import type { PendingRows } from '../compat/saved-rows.js';
 import { runPipelined } from '../pipelined-batch.js';
 import type { PooledQueryRunner } from '../pooled-query-runner.js';
 import { currentOptions } from '../query-options.js';
@@ -17,6 +17,7 @@ import { transactionScopes } from '../transaction-scope.js';
 import type { OptimisticConnection } from './optimistic-connection.js';
 
 export class QueuedWrites implements WriteQueue {
+  readonly pendingRows: PendingRows = new Map();
   #inputs: BatchInput[] = [];
   #sent = 0;
   #isClosed = false;
@@ -40,10 +41,8 @@ export class QueuedWrites implements WriteQueue {
     const first = this.#sent + this.#inputs.length;
     const parse = (statement: unknown, at: number): BatchInput =>
       parseInput(statement, first + at, this.runner.driver, this.level);
-    for (const input of statements.map(parse)) {
-      if (isBuilder(input.source)) detachUpdateValues(input.source);
-      this.#inputs.push(input);
-    }
+    for (const input of statements.map(parse))
+      this.#inputs.push(withRows(input, this.pendingRows, true));
   }
 
   /** Call it at the end of the callback. @throws the error of a statement, even if the callback has caught it */
