@@ -252,8 +252,8 @@ export const DQLITE_ERRORS = {
     'not-executed',
     "run 'npm install sqlite3', with --save-dev if only development and tests use it. On npm 12, then run 'npm install-scripts approve sqlite3' and 'npm rebuild sqlite3'. Compiling it requires a C++ compiler, make and python3",
   ),
-  // Shared commits
-  /** The callback's error may depend on [data that was never committed](../explanation/shared-commits.md). */
+  // Transactions and batches
+  /** The callback may have read [stale data](../explanation/consistency.md#linearizable-reads), or [writes that were never committed](../explanation/shared-commits.md). */
   READS_UNCONFIRMED: entry(
     'The transaction has changed nothing, and no quorum has confirmed the data that it had read from the leader at {address}',
     'transaction',
