@@ -43,6 +43,7 @@ export const USAGE = `usage: npm run test:faults -- [options]
   --cuts N          leaders partitioned after that, to measure the same (default 0)
   --network KIND    ${NETWORKS.join(', ')} (default auto)
   --disks KIND      faulty, or memory, which is faster but can only be filled; both need root (default faulty)
+  --previous N      the first N members run the previous release; needs --workload register (default 0)
   --upgrade-to FILE another release of the application, to which the members are upgraded by the
                     fault ${ROLLING_UPGRADE}; test/faults/cluster/next-release.mjs has a newer schema`;
 
@@ -73,6 +74,7 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
       cuts: { type: 'string', default: '0' },
       network: { type: 'string', default: 'auto' },
       disks: { type: 'string', default: 'faulty' },
+      previous: { type: 'string', default: '0' },
       'upgrade-to': { type: 'string' },
     },
   });
@@ -86,6 +88,11 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
   if (workloads.length !== values.workload.split(',').length) {
     throw new Error(`--workload must be a list of ${WORKLOAD_NAMES.join(', ')}`);
   }
+  const previous = number('--previous', values.previous, 0, layout.members - 1);
+  if (previous > 0 && values.workload !== 'register')
+    throw new Error(
+      '--previous needs --workload register, because the others need linearizable defaults',
+    );
   const seed =
     values.seed === undefined
       ? Math.floor(Math.random() * MAX_SEED)
@@ -105,6 +112,7 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
     durationMs,
     ...layout,
     spares: 2,
+    previous,
     workloads,
     clients: number('--clients', values.clients, 1, 100),
     network,

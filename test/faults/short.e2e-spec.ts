@@ -156,7 +156,7 @@ async function add(member: Member, element: number): Promise<Reply> {
 }
 
 async function read(member: Member): Promise<number[]> {
-  const body = { kind: 'read', consistency: 'linearizable' };
+  const body = { kind: 'read' };
   const reply = await new Session(-1, member).request('set', body);
   if (reply.outcome !== 'ok') throw new Error(reply.reason);
   return z.array(z.number()).parse(reply.value);

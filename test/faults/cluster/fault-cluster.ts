@@ -12,6 +12,7 @@ import type { HookRun } from '../checkers/membership.js';
 import type { Execution } from '../history/execution.js';
 import { quorumOf, votersOf, type Layout } from '../layouts.js';
 import { eventually } from '../../support/eventually.js';
+import { previousRelease } from '../../support/previous-release.js';
 import { testProgram } from '../../support/programs.js';
 import { run } from './command.js';
 import { Member } from './member.js';
@@ -24,6 +25,7 @@ import {
 import { WallClocks } from './wall-clocks.js';
 
 const TIMEOUT_MS = 120_000;
+const APPLICATION = 'test/faults/cluster/application';
 
 export interface FaultClusterOptions extends Layout {
   /** Daemons that may join later. */
@@ -37,6 +39,8 @@ export interface FaultClusterOptions extends Layout {
   readonly hasFaultyDisks?: boolean;
   readonly heartbeat?: string;
   readonly program?: string;
+  /** How many members run the previous release, beginning with the first leader. Default: 0. */
+  readonly previous?: number;
   readonly log: (text: string) => void;
 }
 
@@ -54,6 +58,7 @@ export class FaultCluster implements AsyncDisposable {
     readonly network: Network,
     readonly clocks: WallClocks,
     readonly options: FaultClusterOptions,
+    previousPrograms: readonly string[],
   ) {
     this.all = network.addresses.map((address, host) => {
       const name = `c${host + 1}`;
@@ -64,10 +69,11 @@ export class FaultCluster implements AsyncDisposable {
         address,
         voters: options.voters,
         isWitness: host === options.witness,
+        isPrevious: host < previousPrograms.length,
         domain: options.domains?.[host % options.members],
         stateDir: join(directory, name),
         logFile: join(directory, `${name}.log`),
-        program: options.program ?? testProgram('test/faults/cluster/application'),
+        program: previousPrograms[host] ?? options.program ?? testProgram(APPLICATION),
         engine: 'dqlite',
         heartbeat: options.heartbeat ?? '1000ms',
         prefix,
@@ -81,11 +87,15 @@ export class FaultCluster implements AsyncDisposable {
   }
 
   static async form(options: FaultClusterOptions): Promise<FaultCluster> {
-    const { members, spares, log } = options;
+    const { members, spares, previous = 0, log } = options;
+    const release = previous > 0 ? await previousRelease() : '';
+    const programs = Array.from({ length: previous }, () =>
+      join(release, 'dist', `${APPLICATION}.js`),
+    );
     const network = await createNetwork(options.network, members + spares, log);
     const directory = await mkdtemp(join(tmpdir(), 'microcluster-faults-'));
     const clocks = await WallClocks.create(directory, members + spares);
-    const cluster = new FaultCluster(directory, network, clocks, options);
+    const cluster = new FaultCluster(directory, network, clocks, options, programs);
     try {
       await cluster.slowDownWitness();
       await cluster.mountDisks();

@@ -1,4 +1,4 @@
-/** Transactions that append to lists and read them. Read-only transactions use both consistency levels. */
+/** Transactions that append to lists and read them. Read-only transactions use the default level or `leader`. */
 import { z } from 'zod';
 import { checkLists, type ListResult, type ListCall, type ListStep } from '../checkers/lists.js';
 import type { Verdict } from '../checkers/violation.js';
@@ -29,10 +29,8 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
       this.step(`${generation}-${random.integer(1, LISTS_AT_A_TIME)}`, random),
     );
     const onlyReads = steps.every(({ kind }) => kind === 'read');
-    const mayBeStale = onlyReads && random.fraction() < 0.5;
-    // A linearizable transaction waits for the quorum before it begins, so it would not read a commit that gets lost.
-    const readMode = mayBeStale ? random.pick(MODES) : 'snapshot';
-    await this.send(session, { steps, mayBeStale }, onlyReads ? readMode : 'commit');
+    const mayBeStale = onlyReads && random.fraction() < 0.25;
+    await this.send(session, { steps, mayBeStale }, onlyReads ? random.pick(MODES) : 'commit');
   }
 
   async finish(session: Session): Promise<void> {
@@ -54,8 +52,7 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
   }
 
   private send(session: Session, call: ListCall, mode: (typeof MODES)[number]) {
-    const onlyReads = call.steps.every(({ kind }) => kind === 'read');
-    const consistency = onlyReads && !call.mayBeStale ? 'linearizable' : 'leader';
+    const consistency = call.mayBeStale ? 'leader' : undefined;
     const body = { steps: call.steps, consistency, mode };
     return this.perform(session, call, { path: 'lists', body }, (it) => resultSchema.parse(it));
   }

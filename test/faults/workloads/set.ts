@@ -1,4 +1,4 @@
-/** Additions to a set, and occasional reads of the whole set at both consistency levels. */
+/** Additions to a set, and occasional reads of the whole set at the default level or `leader`. */
 import { z } from 'zod';
 import { checkSet, type SetResult, type SetCall } from '../checkers/set.js';
 import type { Verdict } from '../checkers/violation.js';
@@ -36,8 +36,8 @@ export class SetWorkload extends RecordedWorkload<SetCall, SetResult> {
   }
 
   private send(session: Session, call: SetCall) {
-    const isFresh = call.kind === 'read' && !call.mayBeStale;
-    const body = { ...call, consistency: isFresh ? 'linearizable' : 'leader' };
+    const mayBeStale = call.kind === 'read' && call.mayBeStale;
+    const body = { ...call, consistency: mayBeStale ? 'leader' : undefined };
     return this.perform(session, call, { path: 'set', body }, (it) => resultSchema.parse(it));
   }
 }
