@@ -49,6 +49,7 @@ export const GROUPS = {
       'test/conformance/',
       'test/console/smoke.',
       'test/golden/golden.',
+      'test/management/cut-off-leader.',
       'test/management/require-scope.',
       'test/management/reset.',
       'test/management/routes.',

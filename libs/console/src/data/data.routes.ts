@@ -74,7 +74,7 @@ export class DataRoutes {
     try {
       return await this.dataSource.readTransaction(
         async (manager) => work(await Catalog.load(manager, hasScope('sql'))),
-        { signal, deadlineMs, consistency: 'leader' },
+        { signal, deadlineMs, consistency: 'linearizable' },
       );
     } catch (error) {
       throw explain(error, deadlineMs);

@@ -111,7 +111,9 @@ export class TargetProxy {
     const lookup = `Failed to get cluster member for request target name "${target}"`;
     let row;
     try {
-      row = await coreTables.read(({ members }) => members.byName(target));
+      row = await coreTables.read(({ members }) => members.byName(target), {
+        consistency: 'leader',
+      });
     } catch (cause) {
       const reason = errorMessage(cause);
       throw badRequest(`${lookup}: ${reason}`, { cause });

@@ -235,8 +235,9 @@ export interface TypeormArgs {
    */
   readonly cache?: TypeormOption<'cache'>;
   /**
-   * The consistency level of the application's reads. `'local'` reads this member's copy. `@Consistency()` and
-   * `withOptions()` override it. Default `'leader'`.
+   * The consistency level of the application's reads. By default, they are linearizable. `'leader'` skips the check
+   * with a quorum, and `'local'` reads this member's copy, so both allow stale reads. `@Consistency()` and `withOptions()`
+   * override it. It does not apply to credentials and locks.
    */
   readonly consistency?: 'leader' | 'linearizable' | 'local';
   /**

@@ -7,7 +7,7 @@ import {
 } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Injectable } from '@nestjs/common';
-import { ServiceDatabase } from '../common/service-database.js';
+import { diagnostic, ServiceDatabase } from '../common/service-database.js';
 import { storableText } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { shellWord } from '../common/validation.js';
@@ -83,12 +83,14 @@ export class ChangesOperations {
   @DoctorCheck('changes')
   async check(): Promise<CheckFinding[]> {
     const names = [JSON.stringify(this.reconcilers.all.map(({ name }) => name))];
-    const [problems, failing, looping, ...longRuns] = await Promise.all([
-      this.tables.problems(),
-      this.database.query<AffectedRows>(FAILING, names),
-      this.database.query<AffectedRows>(LOOPING, names),
-      ...this.reconcilers.all.map((method) => this.diagnoseLongRuns(method)),
-    ]);
+    const [problems, failing, looping, ...longRuns] = await diagnostic(() =>
+      Promise.all([
+        this.tables.problems(),
+        this.database.query<AffectedRows>(FAILING, names),
+        this.database.query<AffectedRows>(LOOPING, names),
+        ...this.reconcilers.all.map((method) => this.diagnoseLongRuns(method)),
+      ]),
+    );
     return [
       ...problems.map(diagnoseTable),
       ...failing.map(diagnoseFailures),

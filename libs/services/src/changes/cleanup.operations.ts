@@ -9,6 +9,7 @@ import {
 import { Injectable } from '@nestjs/common';
 import { storableText } from '../common/service-error.js';
 import { shellWord } from '../common/validation.js';
+import { diagnostic } from '../common/service-database.js';
 import { CleanupHolds } from './cleanup-holds.js';
 import { Reconcilers } from './reconcilers.js';
 
@@ -36,7 +37,7 @@ export class CleanupOperations {
 
   @DoctorCheck('changes-cleanup')
   async check(): Promise<CheckFinding[]> {
-    return (await this.holds.findings()).map(({ source, count, keys }) => {
+    return (await diagnostic(() => this.holds.findings())).map(({ source, count, keys }) => {
       const resources = count === 1 ? '1 external resource' : `${count} external resources`;
       const summary = `The reconcilers keep ${resources} without a row, because the table "${source}" is new`;
       const names = keys.map((key) => storableText(key, MAX_KEY_LENGTH));

@@ -1,5 +1,5 @@
 /** Runs the SQL of the services on the application's data source, so that it can join the application's transactions. */
-import { DqliteDataSource } from '@microcluster/dqlite';
+import { DqliteDataSource, withSqlOptions } from '@microcluster/dqlite';
 import { ClusterState } from '@microcluster/nest';
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
@@ -133,6 +133,11 @@ export class ServiceDatabase implements OnApplicationShutdown {
     return this.dataSource.withOptions({ priority: true }, work);
   }
 
+  /** Confirms the outcome of each statement of `work` with a quorum, whatever level the application has chosen. */
+  linearizable<T>(work: () => Promise<T>): Promise<T> {
+    return this.dataSource.withOptions({ consistency: 'linearizable' }, work);
+  }
+
   /** Gives background work a deadline and priority, and ends it at shutdown. */
   bounded<T>(work: () => Promise<T>, signal = this.closed, deadlineMs = DEADLINE_MS): Promise<T> {
     return this.dataSource.withOptions({ signal, deadlineMs, priority: true }, work);
@@ -155,6 +160,11 @@ export class ServiceDatabase implements OnApplicationShutdown {
       if (runner !== manager?.queryRunner) await runner.release();
     }
   }
+}
+
+/** Runs the reads of a doctor check or a metric on the leader alone, so that they do not wait for a quorum. */
+export function diagnostic<T>(read: () => Promise<T>): Promise<T> {
+  return withSqlOptions({ consistency: 'leader' }, read);
 }
 
 function rounded(time: number | undefined): number | null {

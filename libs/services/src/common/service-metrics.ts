@@ -2,7 +2,7 @@
 import { ClusterState, Metrics } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { Counter, Gauge, type Metric } from 'prom-client';
-import { ServiceDatabase } from './service-database.js';
+import { diagnostic, ServiceDatabase } from './service-database.js';
 import { ServiceError } from './service-error.js';
 
 /** A scrape must succeed without a quorum, so a value that takes longer than this is omitted. */
@@ -56,7 +56,7 @@ export class ServiceMetrics {
   ): void {
     this.gauge(definition, () =>
       this.cluster.databaseStatus.open
-        ? this.database.bounded(read, undefined, QUERY_TIMEOUT_MS).catch(() => [])
+        ? this.database.bounded(() => diagnostic(read), undefined, QUERY_TIMEOUT_MS).catch(() => [])
         : [],
     );
   }

@@ -1,6 +1,7 @@
 /** The file store's doctor check and metrics. */
 import { DoctorCheck, type CheckFinding } from '@microcluster/nest';
 import { Inject, Injectable } from '@nestjs/common';
+import { diagnostic } from '../common/service-database.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { FILES_SETTINGS, type FilesSettings } from './file-options.js';
 import { FileStore } from './file-store.js';
@@ -31,7 +32,7 @@ export class FilesOperations {
   @DoctorCheck('files')
   async check(): Promise<CheckFinding[]> {
     const { maxTotalBytes } = this.settings;
-    const { bytes } = await this.files.usage();
+    const { bytes } = await diagnostic(() => this.files.usage());
     if (bytes < NEARLY_FULL * maxTotalBytes) return [];
     return [
       {

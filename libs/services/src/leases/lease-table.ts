@@ -47,14 +47,14 @@ export class LeaseTable {
   constructor(private readonly database: ServiceDatabase) {}
 
   all(): Promise<LeaseRow[]> {
-    return this.database.query(
+    return this.query(
       `SELECT token, key, member, ttl_ms AS ttlMs, renewals, acquired_at AS acquiredAt FROM cluster_leases ORDER BY key`,
     );
   }
 
   /** @returns the new token, or `undefined` if the key is taken. Nothing is committed in that case. */
   async insert({ key, owner, member, process, ttlMs }: LeaseRequest): Promise<number | undefined> {
-    const { affected, rowId } = await this.database.execute(
+    const { affected, rowId } = await this.execute(
       `INSERT INTO cluster_leases (token, key, owner, member, process, ttl_ms, acquired_at)
          SELECT ${NEXT_TOKEN}, ?, ?, ?, ?, ?, ${NOW} WHERE NOT EXISTS (SELECT 1 FROM cluster_leases WHERE key = ?)`,
       [key, owner, member, process, ttlMs, key],
@@ -63,7 +63,7 @@ export class LeaseTable {
   }
 
   async tokenOf({ key, owner }: Pick<LeaseRequest, 'key' | 'owner'>): Promise<number | undefined> {
-    const [row] = await this.database.query<{ token: number }>(
+    const [row] = await this.query<{ token: number }>(
       'SELECT token FROM cluster_leases WHERE key = ? AND owner = ?',
       [key, owner],
     );
@@ -109,10 +109,10 @@ export class LeaseTable {
   async removeEarlier(member: string, process: string): Promise<boolean> {
     const condition = 'member = ? AND process <> ?';
     // Check with a read first. All members may start at once, and most have no lease and need no write lock.
-    const found = await this.database.query(
-      `SELECT 1 FROM cluster_leases WHERE ${condition} LIMIT 1`,
-      [member, process],
-    );
+    const found = await this.query(`SELECT 1 FROM cluster_leases WHERE ${condition} LIMIT 1`, [
+      member,
+      process,
+    ]);
     return found.length > 0 && this.removeWhere(condition, member, process);
   }
 
@@ -131,6 +131,16 @@ export class LeaseTable {
   private maintain(
     ...write: Parameters<ServiceDatabase['execute']>
   ): ReturnType<ServiceDatabase['execute']> {
-    return this.database.withPriority(() => this.database.execute(...write));
+    return this.database.withPriority(() => this.execute(...write));
+  }
+
+  private query<Row>(...read: Parameters<ServiceDatabase['query']>): Promise<Row[]> {
+    return this.database.linearizable(() => this.database.query<Row>(...read));
+  }
+
+  private execute(
+    ...write: Parameters<ServiceDatabase['execute']>
+  ): ReturnType<ServiceDatabase['execute']> {
+    return this.database.linearizable(() => this.database.execute(...write));
   }
 }

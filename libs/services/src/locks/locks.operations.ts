@@ -40,6 +40,7 @@ export class LocksOperations {
 
   @DoctorCheck('locks')
   async check(): Promise<CheckFinding[]> {
+    if (this.singletons.failures.size === 0) return [];
     const held = new Set((await this.locks.list()).map(({ name }) => name));
     return [...this.singletons.failures]
       .filter(([name]) => !held.has(name))

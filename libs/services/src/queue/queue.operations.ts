@@ -9,6 +9,7 @@ import {
 } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { ServiceError } from '../common/service-error.js';
+import { diagnostic } from '../common/service-database.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { JOB_STATES, type JobInfo, type JobState, type QueueSummary } from './job-info.js';
 import { JobQueue } from './job-queue.js';
@@ -162,8 +163,8 @@ export class QueueOperations {
 
   @DoctorCheck('queue')
   async check(): Promise<CheckFinding[]> {
-    const stored = await this.table.groups();
-    const canceled = await this.table.canceledCounts();
+    const stored = await diagnostic(() => this.table.groups());
+    const canceled = await diagnostic(() => this.table.canceledCounts());
     const groups = stored.map((it) => ({
       ...it,
       failed: it.failed - (canceled.get(it.storedName) ?? 0),

@@ -7,6 +7,7 @@ import {
   type CliCall,
 } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
+import { diagnostic } from '../common/service-database.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { shellWord } from '../common/validation.js';
 import { ClusterSchedule, type ScheduledJobInfo } from './cluster-schedule.js';
@@ -117,7 +118,7 @@ export class ScheduleOperations {
 
   @DoctorCheck('schedule')
   async check(): Promise<CheckFinding[]> {
-    return (await this.schedule.list()).flatMap((job) => {
+    return (await diagnostic(() => this.schedule.list())).flatMap((job) => {
       const finding = diagnoseJob(job, this.jobs.byName.get(job.name)?.timetable);
       return finding === undefined ? [] : [{ ...finding, scope: 'cluster' }];
     });

@@ -6,6 +6,7 @@ import type { ApiTokenRecord } from '../../database/tables/credentials-tables.js
 import { inField } from '../../errors/field-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
+import type { CredentialRequest } from '../../http/authorization/credentials.js';
 import type { ApiToken, ApiTokenRequest, CreatedApiToken } from '../../protocol/credentials.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
 import { AUTHENTICATED, type ScopeCatalog } from '../../protocol/scopes.js';
@@ -23,10 +24,12 @@ const LAST_USED_INTERVAL_MS = 3_600_000;
 /** The only scope that a token keeps while this member cannot check whether it was revoked. */
 const STATUS = 'status';
 
+type Route = Pick<CredentialRequest, 'method' | 'path' | 'scope'>;
+
 export interface ApiTokensDeps {
   readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly store: Pick<CredentialStore, 'apiTokens'>;
-  readonly sync: Pick<CredentialSync, 'refreshToken' | 'isCurrent' | 'announceChange'>;
+  readonly sync: Pick<CredentialSync, 'refreshToken' | 'announceChange'>;
   readonly scopes: ScopeCatalog;
   readonly identity: Pick<MemberIdentity, 'name'>;
   readonly clock: Pick<ClusterClock, 'now' | 'isObsolete'>;
@@ -102,30 +105,25 @@ export class ApiTokens {
   }
 
   /**
-   * Verifies a token against the database. Reading the status does not wait for the database if the token is cached.
+   * Verifies a token against the database. Reading the status waits only briefly for it if the token is cached.
    *
    * @throws MicroclusterError `UNAUTHENTICATED` if the token is not valid; `UNAVAILABLE` if the route needs a check
    * that is not possible now
    */
-  async authenticate(token: string, route: { method: string; scope: string }): Promise<Actor> {
+  async authenticate(token: string, route: Route): Promise<Actor> {
     const { store, sync, scopes } = this.deps;
     if (!isApiToken(token)) throw invalid('The API token is incomplete or was changed');
     const hash = hashOf(token);
     const isCached = (): boolean => store.apiTokens.has(hash);
-    const readsStatus = route.method === 'GET' && route.scope === STATUS;
-    if (
-      readsStatus && isCached()
-        ? sync.isCurrent
-        : await sync.refreshToken(idOfApiToken(token), hash)
-    ) {
+    const fallback = readsStatus(route) && isCached() ? 'read' : undefined;
+    if (await sync.refreshToken(idOfApiToken(token), hash, fallback)) {
       const record = this.verify(token);
       this.recordUse(record);
       return actorOf(record);
     }
     if (!isCached()) throw unavailable('this member cannot verify the API token');
     const record = this.verify(token);
-    const mayRead = route.method === 'GET' && [STATUS, AUTHENTICATED].includes(route.scope);
-    if (!mayRead) throw unavailable('API tokens can only read the status');
+    if (!readsStatus(route)) throw unavailable('API tokens can only read the status');
     return { ...actorOf(record), scopes: scopes.allows(record.scopes, STATUS) ? [STATUS] : [] };
   }
 
@@ -158,6 +156,12 @@ export class ApiTokens {
       // Ignore a failure, because the time is only informative.
       .catch(() => undefined);
   }
+}
+
+/** The framework's routes for any credential show only the status. Those of the application can show anything. */
+function readsStatus({ method, path, scope }: Route): boolean {
+  if (method !== 'GET') return false;
+  return scope === STATUS || (scope === AUTHENTICATED && path.startsWith('/core/'));
 }
 
 function hasExpired({ expires_at }: ApiTokenRecord, now: number): boolean {

@@ -1,8 +1,10 @@
 /** Keeps the store and the database in step: API tokens and users flow from the database, and revocations in both directions. */
+import { isDeepStrictEqual } from 'node:util';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
@@ -12,11 +14,26 @@ import { SerialQueue } from '../../async/serial-queue.js';
 import { SharedLookup } from '../../async/shared-lookup.js';
 import type { CredentialPeers } from './credential-peers.js';
 import type { CredentialStore } from './credential-store.js';
+import type { SessionGrant } from './session-claims.js';
 
 /** The longest time for which a connected member misses a change if its notification is lost, in milliseconds. */
 const INTERVAL_MS = 5_000;
 /** The timeout of a read or a write, in milliseconds. It covers an election. */
 const DATABASE_TIMEOUT_MS = 5_000;
+/**
+ * How long a request waits for the database before it falls back to the store, in milliseconds. It waits even after a
+ * failed read, because the quorum may have returned.
+ */
+const WAIT_MS = { change: DATABASE_TIMEOUT_MS, read: 1_000, afterFailure: 250 };
+
+/** The kind of a request that must also work without a quorum. It limits the wait for the database. */
+type Fallback = 'change' | 'read';
+
+interface Contents {
+  readonly revocations: Revocation[];
+  readonly apiTokens: ApiTokenRecord[];
+  readonly users: UserRights[];
+}
 
 export interface CredentialSyncDeps {
   readonly store: CredentialStore;
@@ -37,9 +54,12 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   private readonly users = this.lookup(async ({ users }, ids) =>
     this.deps.hasUsers === true ? users.byId(ids) : [],
   );
+  private readonly revocations = this.lookup(({ credentials }, ids) =>
+    credentials.revocationsById(ids),
+  );
   private queuedRead: Promise<boolean> | undefined;
-  /** The revocations that the last successful read found in the database. */
-  private replicated: ReadonlyMap<string, Revocation> = new Map();
+  /** What the last successful read found in the database. */
+  private replicated: Contents = { revocations: [], apiTokens: [], users: [] };
   private wasRead = false;
 
   constructor(private readonly deps: CredentialSyncDeps) {
@@ -65,7 +85,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   /**
-   * Copies the tables to the store with a read that begins after this call. Concurrent calls share one read.
+   * Copies the tables to the store with a linearizable read that begins after this call. Concurrent calls share one read.
    *
    * @returns whether the database was available
    */
@@ -80,18 +100,29 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   /** Like {@link refresh} for one API token. If the store already agrees with its row, that is one keyed query. */
-  refreshToken(id: string, hash: string): Promise<boolean> {
+  refreshToken(id: string, hash: string, fallback?: Fallback): Promise<boolean> {
     const stored = this.tokens.get(id).then((row) => (row?.hash === hash ? row : undefined));
-    return this.refreshUnless(stored, (row) => {
-      return rightsOfToken(row) === rightsOfToken(this.deps.store.apiTokens.get(hash));
-    });
+    return this.refreshUnless(
+      stored,
+      (row) => rightsOfToken(row) === rightsOfToken(this.deps.store.apiTokens.get(hash)),
+      fallback,
+    );
   }
 
-  /** Like {@link refreshToken} for a user. */
-  refreshUser(id: string): Promise<boolean> {
-    return this.refreshUnless(this.users.get(id), (row) => {
-      return rightsOfUser(row) === rightsOfUser(this.deps.store.users.get(id));
-    });
+  /** Like {@link refreshToken} for a session's revocation and its user. */
+  refreshSession(
+    { id, owner }: Pick<SessionGrant, 'id' | 'owner'>,
+    fallback?: Fallback,
+  ): Promise<boolean> {
+    const { store } = this.deps;
+    const rows = Promise.all([this.revocations.get(id), owner && this.users.get(owner.id)]);
+    return this.refreshUnless(
+      rows,
+      ([revocation, user]) =>
+        (revocation === undefined || store.revocations.has(id)) &&
+        rightsOfUser(user) === rightsOfUser(owner && store.users.get(owner.id)),
+      fallback,
+    );
   }
 
   /**
@@ -121,7 +152,12 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
 
   /** One round. It writes only if the database lacks a revocation or has an obsolete one. Never rejects. */
   async reconcile(): Promise<void> {
-    const isAvailable = await this.refresh();
+    // Compare first with a read that is not confirmed, so that an idle member sends no request to the other voters.
+    const isAvailable = await this.refreshUnless(this.readContents('leader'), (contents) =>
+      isDeepStrictEqual(contents, this.replicated),
+    );
+    // Drop obsolete records, and retry a failed write of the file.
+    await this.deps.store.update([]);
     const now = currentDate().getTime();
     const live = [...this.deps.store.revocations.values()].filter((it) => it.expires_at > now);
     if (!isAvailable) {
@@ -129,7 +165,8 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
       if (live.length > 0) await this.deps.peers.spread(live, this.closing.signal);
       return;
     }
-    const missing = live.filter(({ id }) => !this.replicated.has(id));
+    const stored = new Set(this.replicated.revocations.map(({ id }) => id));
+    const missing = live.filter(({ id }) => !stored.has(id));
     if (missing.length > 0 || this.obsoleteIds().length > 0) await this.write(missing);
   }
 
@@ -144,11 +181,19 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   /** Only {@link read} changes the store, so that a slow query cannot overwrite the result of a later one. */
-  private refreshUnless<Row>(row: Promise<Row>, isCached: (row: Row) => boolean): Promise<boolean> {
-    return row.then(
+  private async refreshUnless<Row>(
+    row: Promise<Row>,
+    isCached: (row: Row) => boolean,
+    fallback?: Fallback,
+  ): Promise<boolean> {
+    const refreshed = row.then(
       (stored) => (this.wasRead && isCached(stored)) || this.refresh(),
       () => (this.wasRead = false),
     );
+    const waitMs = fallback
+      ? WAIT_MS[this.isCurrent ? fallback : 'afterFailure']
+      : DATABASE_TIMEOUT_MS;
+    return (await untilAbort(row, timeLimit(waitMs)).catch(() => false)) && refreshed;
   }
 
   private stop(): Promise<void> {
@@ -157,21 +202,23 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   }
 
   private async read(): Promise<boolean> {
-    const tables = await this.deps.coreTables
-      .read(
-        async ({ credentials, users }) => ({
-          revocations: await credentials.revocations(),
-          apiTokens: await credentials.apiTokens(),
-          users: this.deps.hasUsers === true ? await users.all() : [],
-        }),
-        { signal: this.deadline() },
-      )
-      // Ignore the error. The health checks and the doctor report why the database is unavailable.
-      .catch(() => undefined);
+    // Ignore the error. The health checks and the doctor report why the database is unavailable.
+    const tables = await this.readContents('linearizable').catch(() => undefined);
     if (tables === undefined) return false;
-    this.replicated = new Map(tables.revocations.map((revocation) => [revocation.id, revocation]));
+    this.replicated = tables;
     await this.deps.store.update(tables.revocations, tables.apiTokens, tables.users);
     return true;
+  }
+
+  private readContents(consistency: 'leader' | 'linearizable'): Promise<Contents> {
+    return this.deps.coreTables.read(
+      async ({ credentials, users }) => ({
+        revocations: await credentials.revocations(),
+        apiTokens: await credentials.apiTokens(),
+        users: this.deps.hasUsers === true ? await users.all() : [],
+      }),
+      { signal: this.deadline(), consistency },
+    );
   }
 
   private write(revocations: readonly Revocation[]): Promise<boolean> {
@@ -189,7 +236,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
 
   private obsoleteIds(): string[] {
     const { store } = this.deps;
-    return [...this.replicated.values()].filter((it) => store.isObsolete(it)).map(({ id }) => id);
+    return this.replicated.revocations.filter((it) => store.isObsolete(it)).map(({ id }) => id);
   }
 
   private deadline(): AbortSignal {

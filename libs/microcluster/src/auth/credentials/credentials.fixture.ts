@@ -78,7 +78,7 @@ export async function openMember({ isEnabled = true, hasUsers = false } = {}) {
     sync,
     sessions,
     scopes,
-    actors: new SessionActors({ store, sync, scopes }),
+    actors: new SessionActors({ store, sync, sessions, scopes }),
     sessionTransfers: new SessionTransfers({ sessions, store, peers }),
     apiTokens: new ApiTokens({ coreTables, store, sync, scopes, identity, clock }),
   };

@@ -28,7 +28,7 @@ export interface LoginLinksDeps {
   readonly sessions: Sessions;
   readonly peers: Pick<CredentialPeers, 'redeem'>;
   readonly store: Pick<CredentialStore, 'users'>;
-  readonly sync: Pick<CredentialSync, 'isCurrent' | 'refreshUser'>;
+  readonly sync: Pick<CredentialSync, 'refreshSession'>;
   readonly scopes: ScopeCatalog;
   readonly server: Pick<ManagementServer, 'isEnabled' | 'url' | 'fingerprint'>;
 }
@@ -92,10 +92,10 @@ export class LoginLinks {
     return (await this.mayStillIssue(claims)) ? sessions.issue(claims) : undefined;
   }
 
-  private async mayStillIssue({ owner }: SessionClaims): Promise<boolean> {
+  private async mayStillIssue({ id, owner }: SessionClaims): Promise<boolean> {
     const { store, sync, scopes } = this.deps;
     if (owner === undefined) return true;
-    if (sync.isCurrent) await sync.refreshUser(owner.id);
+    await sync.refreshSession({ id, owner }, 'change');
     return scopes.allows(store.users.get(owner.id)?.scopes ?? [], 'credentials');
   }
 

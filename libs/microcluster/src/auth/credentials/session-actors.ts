@@ -5,11 +5,13 @@ import type { ScopeCatalog } from '../../protocol/scopes.js';
 import type { CredentialStore } from './credential-store.js';
 import type { CredentialSync } from './credential-sync.js';
 import { commonGrants } from './decide-grant.js';
-import type { SessionGrant } from './session-claims.js';
+import type { SessionClaims, SessionGrant } from './session-claims.js';
+import type { Sessions } from './sessions.js';
 
 export interface SessionActorsDeps {
   readonly store: Pick<CredentialStore, 'users'>;
-  readonly sync: Pick<CredentialSync, 'refreshUser' | 'isCurrent'>;
+  readonly sync: Pick<CredentialSync, 'refreshSession'>;
+  readonly sessions: Pick<Sessions, 'requireValid'>;
   readonly scopes: ScopeCatalog;
 }
 
@@ -33,16 +35,16 @@ export class SessionActors {
   }
 
   /**
-   * Reads the user first if the cache rejects the session, because it may lack a new user or password. A change reads
-   * the user too, unless the database is known to be unavailable: operators need their sessions most without a quorum.
+   * Reads the session's revocation and its user first. If that takes too long, the cache decides, because operators
+   * need their sessions most without a quorum. A rejection waits longer, because the cache may lack a new user.
    *
    * @throws MicroclusterError `UNAUTHENTICATED`
    */
-  async confirm(session: SessionGrant, { isChange = false } = {}): Promise<Actor> {
-    const { sync } = this.deps;
-    const needsCurrent = (isChange && sync.isCurrent) || this.find(session) === undefined;
-    if (needsCurrent && session.owner !== undefined) await sync.refreshUser(session.owner.id);
-    const actor = this.find(session);
+  async confirm(session: SessionClaims, { isChange = false } = {}): Promise<Actor> {
+    const { sync, sessions } = this.deps;
+    const fallback = isChange ? 'change' : 'read';
+    await sync.refreshSession(session, this.find(session) && fallback);
+    const actor = this.find(sessions.requireValid(session));
     if (actor !== undefined) return actor;
     throw new MicroclusterError('UNAUTHENTICATED', {
       reason: 'The session has ended, because its user was removed or has a new password',

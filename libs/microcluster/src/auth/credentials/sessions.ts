@@ -112,7 +112,8 @@ export class Sessions {
     return this.faultOf(claims) === undefined;
   }
 
-  private requireValid(claims: SessionClaims): SessionClaims {
+  /** @throws MicroclusterError `UNAUTHENTICATED` if the session has ended */
+  requireValid(claims: SessionClaims): SessionClaims {
     const fault = this.faultOf(claims);
     if (fault === undefined) return claims;
     if (!isUserLogin(claims)) throw loginRequired(fault);

@@ -40,7 +40,7 @@ export async function recordMembership(
 ): Promise<ClusterView> {
   const { settings, machine, identity, coreTables } = deps;
   const secretIds = machine.secrets.map(secretIdOf);
-  let found = await coreTables.read(readTables, { signal });
+  let found = await coreTables.read(readTables, { signal, consistency: 'leader' });
   const own = found.known.find(({ name }) => isSameName(name, identity.name));
   const isRecorded = secretIds.every((id) => own?.secretIds.includes(id));
   if (found.cluster === undefined || own === undefined || !isRecorded) {

@@ -6,6 +6,7 @@ import { performance } from '@microcluster/dqlite/internal/timers';
 import { trustedOf } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { EventLogger } from '../../errors/log-events.js';
+import type { MemberRow } from '../../database/tables/members-table.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
@@ -38,7 +39,10 @@ export interface HeartbeatDeps {
   readonly self: () => { readonly name: string; readonly address: string };
   /** The member and token tables. Both methods reject while the database is closed. */
   readonly coreTables: {
-    read<T>(work: (tables: HeartbeatTables) => Promise<T>): Promise<T>;
+    read<T>(
+      work: (tables: HeartbeatTables) => Promise<T>,
+      options: { consistency: 'leader' },
+    ): Promise<T>;
     write<T>(work: (tables: HeartbeatTables) => Promise<T>): Promise<T>;
   };
   readonly trust: {
@@ -142,7 +146,7 @@ export class HeartbeatService {
     const { deps } = this;
     const silence = this.monotonicMs() - (this.last ?? this.startedAt);
     if (silence < MISSED_HEARTBEATS * deps.intervalMs) return;
-    const rows = await deps.coreTables.read(({ members }) => members.list());
+    const rows = await this.readRows();
     const { name } = deps.self();
     await trustFromTable(name, rows, deps.trust);
     const own = rows.find((row) => row.name === name);
@@ -164,7 +168,7 @@ export class HeartbeatService {
     const { deps } = this;
     const self = deps.self();
     const now = deps.clock.now();
-    const rows = await deps.coreTables.read(({ members }) => members.list());
+    const rows = await this.readRows();
     const decision = decideRound({ ...trigger, self, rows, now, intervalMs: deps.intervalMs });
     if (decision.kind === 'reject') throw roundError(decision.reason);
     if (decision.kind === 'skip') {
@@ -202,6 +206,11 @@ export class HeartbeatService {
     return 'done';
   }
 
+  /** The next round corrects a stale read. */
+  private readRows(): Promise<MemberRow[]> {
+    return this.deps.coreTables.read(({ members }) => members.list(), { consistency: 'leader' });
+  }
+
   /** The application's hook must not delay the next round or a shutdown indefinitely. */
   private async runHook(roles: RoleChanges, signal: AbortSignal): Promise<void> {
     const { intervalMs, onRound, logger } = this.deps;
@@ -222,7 +231,7 @@ export class HeartbeatService {
   private async trustAllMembers(wanted: readonly TrustedMember[], self: string): Promise<void> {
     for (let list = wanted, attempt = 0; attempt < 5; attempt += 1) {
       await this.replaceTrust(list);
-      const rows = await this.deps.coreTables.read(({ members }) => members.list());
+      const rows = await this.readRows();
       const latest = rows.map(trustedOf);
       if (sameMembers(latest, list) || !latest.some((member) => member.name === self)) return;
       list = latest;
@@ -237,7 +246,7 @@ export class HeartbeatService {
     const { deps } = this;
     if (sender.kind !== 'member') throw heartbeatError('not-authorized');
     const leader = await deps.leader(signal);
-    const rows = await deps.coreTables.read(({ members }) => members.list());
+    const rows = await this.readRows();
     const decision = decideReceive({
       self: deps.self().name,
       sender,

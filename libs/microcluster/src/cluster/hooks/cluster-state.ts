@@ -1,7 +1,6 @@
 /** Gives handlers and hooks access to their member and its cluster. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { DqliteDataSource, NodeInfo } from '@microcluster/dqlite';
-import { disableLocalReads } from '@microcluster/dqlite/internal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EntityManager } from 'typeorm';
 import { currentHookCall } from '../../client/hook-call.js';
@@ -172,15 +171,12 @@ export class ClusterState {
    * @throws DqliteError `NOT_OPEN` if the database is not open
    */
   async allMembersHaveExtension(name: string): Promise<boolean> {
-    const runner = this.deps.dataSource.createQueryRunner();
-    disableLocalReads(runner);
-    const rows = await this.deps.dataSource
-      .query<{ api_extensions: unknown }[]>(
+    const { dataSource } = this.deps;
+    const rows = await dataSource.withOptions({ consistency: 'linearizable' }, () =>
+      dataSource.query<{ api_extensions: unknown }[]>(
         'SELECT api_extensions FROM core_cluster_members',
-        [],
-        runner,
-      )
-      .finally(() => runner.release());
+      ),
+    );
     return rows.every((row) =>
       decodeExtensionsCell(row.api_extensions)?.includes(extensionName(name)),
     );

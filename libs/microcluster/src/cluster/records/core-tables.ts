@@ -2,7 +2,7 @@
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
 import { readSchemaState } from '../../database/migrations/apply/schema-state.js';
 import { executorOn } from '../../database/sql/any-connection.js';
-import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
+import { executorOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
 import { CredentialsTables } from '../../database/tables/credentials-tables.js';
@@ -71,23 +71,29 @@ export class CoreTables {
   }
 
   /**
-   * Runs `work` on one connection without a transaction, for a single read.
+   * Runs `work` without a transaction, for a single read. It is linearizable, whatever the
+   * caller's scope says. Diagnostics and periodic checks pass `consistency: 'leader'`, which needs no quorum.
    *
    * @param options with `direct`, the queries skip TypeORM and the async context, which halves their CPU time
    * @throws the errors of {@link write}
    */
   async read<T>(
     work: (tables: Tables) => Promise<T>,
-    { direct = false, ...callOptions }: SqlCallOptions & { readonly direct?: boolean } = {},
+    { direct = false, ...options }: SqlCallOptions & { readonly direct?: boolean } = {},
   ): Promise<T> {
     this.requireDatabase();
     const database = this.dataSource.driver.engine;
-    if (direct) return work(tablesOf(executorOn(database, { ...callOptions, internal: true })));
-    return this.dataSource.withOptions({ ...callOptions, internal: true }, () =>
-      sessionsOf(this.dataSource)((session) =>
-        work(tablesOf(session, this.lastSeen.watch(session, database))),
-      ),
-    );
+    const callOptions: SqlCallOptions = { consistency: 'linearizable', ...options, internal: true };
+    if (direct) return work(tablesOf(executorOn(database, callOptions)));
+    // Hold no connection. The framework has only two, and a read that waits for a quorum would block diagnostics.
+    const runner = this.dataSource.createQueryRunner();
+    const executor = executorOf(runner);
+    const tables = tablesOf(executor, this.lastSeen.watch(executor, database));
+    try {
+      return await this.dataSource.withOptions(callOptions, () => work(tables));
+    } finally {
+      await runner.release();
+    }
   }
 
   /** The member list that {@link read} last returned from the open database. @throws the errors of {@link write} */

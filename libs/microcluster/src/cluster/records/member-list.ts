@@ -85,7 +85,10 @@ export class MemberList {
 
   /** Returns the table's rows, or the cached rows if no leader responds in time. */
   private async rows(): Promise<Pick<ListedMembers, 'ageMs'> & Pick<SeenMembers, 'rows'>> {
-    const callOptions = { deadlineMs: this.deps.args.timeouts.probe };
+    const callOptions = {
+      deadlineMs: this.deps.args.timeouts.probe,
+      consistency: 'leader',
+    } as const;
     try {
       const rows = await this.deps.coreTables.read(({ members }) => members.list(), callOptions);
       return { rows, ageMs: undefined };

@@ -87,7 +87,7 @@ export class Reaper {
     const { coreTables, identity } = this.deps;
     const { abandoned } = this;
     this.abandoned = new Set();
-    const rows = await coreTables.read(({ members }) => members.list());
+    const rows = await coreTables.read(({ members }) => members.list(), { consistency: 'leader' });
     const now = this.now();
     const { since, due, early } = decideReaping({
       self: identity.address,

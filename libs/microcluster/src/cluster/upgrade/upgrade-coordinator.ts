@@ -150,7 +150,9 @@ export class UpgradeCoordinator implements MarkedRelease {
   }
 
   async status(signal?: AbortSignal): Promise<UpgradeReport> {
-    const state = await this.dataSource.withOptions({ internal: true }, () => this.state(signal));
+    const state = await this.dataSource.withOptions({ internal: true, consistency: 'leader' }, () =>
+      this.state(signal),
+    );
     const earlier = this.history.earlierReleases(state);
     return {
       schemas: describeSchemas(this.migrator.lists, state),

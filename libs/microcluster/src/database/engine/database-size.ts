@@ -30,7 +30,7 @@ export async function readDatabaseSize(
   sql: Pick<SqlExecutor, 'run'> | AnyConnection,
   options?: SqlCallOptions,
 ): Promise<DatabaseSize> {
-  const { rows } = await sql.run(SIZES, [], options);
+  const { rows } = await sql.run(SIZES, [], onLeader(options));
   const [total = 0, free = 0] = (rows[0] ?? []).map(Number);
   return { total, free };
 }
@@ -43,7 +43,7 @@ export async function readRejectedBytes(
   sql: Pick<SqlExecutor, 'run'>,
   options?: SqlCallOptions,
 ): Promise<number> {
-  const { rows } = await sql.run('PRAGMA microcluster_rejected_bytes', [], options);
+  const { rows } = await sql.run('PRAGMA microcluster_rejected_bytes', [], onLeader(options));
   return Number(rows[0]?.[0] ?? 0);
 }
 
@@ -70,11 +70,16 @@ export async function readMemoryUsage(
   return { memory: memory || Infinity, largestTransaction: largest || Infinity, judged };
 }
 
+/** These figures are estimates for guards and diagnostics, which must not wait for a quorum. */
+function onLeader(options: SqlCallOptions | undefined): SqlCallOptions {
+  return { ...options, consistency: 'leader' };
+}
+
 async function readNumbers(
   sql: Pick<SqlExecutor, 'run'>,
   pragma: string,
   options: SqlCallOptions | undefined,
 ): Promise<number[] | undefined> {
-  const value = (await sql.run(pragma, [], options)).rows[0]?.[0];
+  const value = (await sql.run(pragma, [], onLeader(options))).rows[0]?.[0];
   return typeof value === 'string' ? value.split(' ').map(Number) : undefined;
 }

@@ -136,7 +136,9 @@ export class SharedLayout {
   }
 
   private table(wait: SqlCallOptions): LayoutTable {
-    return new LayoutTable(executorOn(this.deps.sql, { ...wait, internal: true }));
+    return new LayoutTable(
+      executorOn(this.deps.sql, { ...wait, internal: true, consistency: 'leader' }),
+    );
   }
 }
 

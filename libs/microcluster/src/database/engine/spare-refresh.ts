@@ -75,7 +75,9 @@ export class SpareRefresh {
     const oldest = await oldestStoredIndex(directory);
     if (oldest === undefined) return;
     const signal = anySignal(this.closing.signal, timeLimit(STEP_TIMEOUT_MS));
-    const compactions = new CompactionTable(executorOn(sql, { signal, internal: true }));
+    const compactions = new CompactionTable(
+      executorOn(sql, { signal, internal: true, consistency: 'leader' }),
+    );
     if (oldest > (await compactions.read())) return;
     logger.log({ event: 'spare-refreshing' });
     await app.assign(app.id, 'stand-by', signal);

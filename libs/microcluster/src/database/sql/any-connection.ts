@@ -55,7 +55,7 @@ export async function withConnection<Connection extends AnyConnection, T>(
 /** An executor that returns rows as objects keyed by column name. On an engine, each statement commits by itself. */
 export function executorOn(
   connection: Pick<AnyConnection, 'run'>,
-  options: CallOptions & Pick<SqlCallOptions, 'internal'>,
+  options: CallOptions & Pick<SqlCallOptions, 'internal' | 'consistency'>,
 ): SqlExecutor {
   return {
     async query(sql, parameters = []) {

@@ -6,7 +6,8 @@ import type { QueryRunner, ReplicationMode } from 'typeorm';
 /** Ignores the application's default consistency level, and never reads locally, even in the scope of a handler. */
 export class InternalDataSource extends DqliteDataSource {
   constructor(options: DqliteDataSourceOptions) {
-    super({ ...options, consistency: 'leader' });
+    const { consistency: _, ...others } = options;
+    super(others);
   }
 
   override createQueryRunner(mode?: ReplicationMode): QueryRunner {

@@ -4,7 +4,7 @@ import type { SqlExecutor, SqlRow } from '../../settings/schema-update.js';
 
 export async function rowsById(
   executor: Pick<SqlExecutor, 'query'>,
-  table: 'core_api_tokens' | 'core_management_users',
+  table: 'core_api_tokens' | 'core_management_users' | 'core_revoked_sessions',
   ids: readonly string[],
 ): Promise<SqlRow[]> {
   try {

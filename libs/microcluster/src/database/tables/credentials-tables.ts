@@ -101,6 +101,10 @@ export class CredentialsTables {
     return parseRows(revocationSchema, rows);
   }
 
+  async revocationsById(ids: readonly string[]): Promise<Revocation[]> {
+    return parseRows(revocationSchema, await rowsById(this.executor, 'core_revoked_sessions', ids));
+  }
+
   /** Adds `revocations`, and deletes those with the IDs `obsolete`. Idempotent. */
   async updateRevocations(
     revocations: readonly Revocation[],

@@ -14,17 +14,18 @@ import { checkReadOptions } from '@microcluster/dqlite/internal';
 import { Observable } from 'rxjs';
 
 /**
- * Runs the handler's statements and transactions at this consistency level. Statements in guards are not affected.
+ * Runs the handler's statements and transactions at this consistency level. Without it, they are linearizable.
+ * Statements in guards, credentials and locks are not affected.
  *
- * @param level With `linearizable`, a read sees every write that was acknowledged before the read began. This costs one
- * Raft commit for each transaction, and for each statement outside a transaction. With `leader`, the default, a
- * partitioned leader may serve stale reads until it detects the partition. With `local`, this member reads its own copy.
+ * @param level `leader` skips the check with a quorum, so a partitioned leader serves stale reads until it detects the
+ * partition. With `local`, this member reads its own copy. With `linearizable`, a read sees every write that was
+ * acknowledged before it began, and unlike the default, a transaction also confirms the leader before it begins.
  * @param options `maxStalenessMs` bounds how stale a `local` read may be. It defaults to the value of the controller,
  * then to that of the option `typeorm`, and then to 5000.
  *
  * @example
  * \@Get()
- * \@Consistency('linearizable')
+ * \@Consistency('local', { maxStalenessMs: 1000 })
  * list() {
  *   return this.devices.find();
  * }

@@ -43,7 +43,10 @@ export const AUDIT_PROVIDERS: Provider[] = [
         store: (entries) =>
           coreTables.write(({ audit }) => audit.add(entries), { idempotent: true }),
         list: (query) =>
-          coreTables.read(({ audit }) => audit.list(query), { signal: timeLimit(READ_TIMEOUT_MS) }),
+          coreTables.read(({ audit }) => audit.list(query), {
+            signal: timeLimit(READ_TIMEOUT_MS),
+            consistency: 'leader',
+          }),
       });
       lifecycle.onTransition(() => trail.deliver());
       return trail;

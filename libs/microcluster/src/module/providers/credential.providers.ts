@@ -60,7 +60,12 @@ export const CREDENTIAL_PROVIDERS: Provider[] = [
     lifecycle: DaemonState,
     store: CredentialStore,
   }),
-  provide(SessionActors, { store: CredentialStore, sync: CredentialSync, scopes: ScopeCatalog }),
+  provide(SessionActors, {
+    store: CredentialStore,
+    sync: CredentialSync,
+    sessions: Sessions,
+    scopes: ScopeCatalog,
+  }),
   provide(LoginAudit, { authorizer: Authorizer }),
   provide(SessionDirectory, {
     sessions: Sessions,

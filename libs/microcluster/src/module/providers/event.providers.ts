@@ -51,7 +51,9 @@ export const EVENT_PROVIDERS: Provider[] = [
         },
         replication: (signal) => runtime.opened.view(signal),
         rows: async () => {
-          const rows = await coreTables.read(({ members }) => members.list());
+          const rows = await coreTables.read(({ members }) => members.list(), {
+            consistency: 'leader',
+          });
           return rows.map((row) => ({ ...row, fingerprint: fingerprintOf(row.certificate) }));
         },
         now: () => currentDate(),

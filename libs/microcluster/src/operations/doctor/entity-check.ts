@@ -44,7 +44,8 @@ export class EntityCheck {
   private compare(): Promise<EntityMismatch[]> {
     return findEntityMismatches(this.application.entityMetadatas, async (sql, parameters) => {
       const signal = anySignal(this.daemon.signal, timeLimit(QUERY_TIMEOUT_MS));
-      return (await this.runtime.opened.sql.run(sql, parameters, { signal, internal: true })).rows;
+      const options = { signal, internal: true, consistency: 'leader' } as const;
+      return (await this.runtime.opened.sql.run(sql, parameters, options)).rows;
     });
   }
 }

@@ -281,7 +281,7 @@ export class ReportBuilder {
       }
       return found;
     };
-    return this.deps.coreTables.read(read, { signal: this.queryLimit() });
+    return this.deps.coreTables.read(read, { signal: this.queryLimit(), consistency: 'leader' });
   }
 
   private async readSize(): Promise<Sizes> {

@@ -110,7 +110,7 @@ export class ReadinessProbe {
   private query(timeoutMs: number): Promise<Outcome<number>> {
     return this.probe(timeoutMs, async ({ sql }, signal) => {
       const startedAt = performance.now();
-      await sql.run('SELECT 1', [], { signal, internal: true });
+      await sql.run('SELECT 1', [], { signal, internal: true, consistency: 'leader' });
       return performance.now() - startedAt;
     });
   }

@@ -265,7 +265,7 @@ export class MemberSurvey {
 
   private async readRows(signal: AbortSignal): Promise<Pick<PresenceCheck, 'rows' | 'isStale'>> {
     const rows = await this.coreTables
-      .read(({ members }) => members.list(), { signal })
+      .read(({ members }) => members.list(), { signal, consistency: 'leader' })
       .catch(() => undefined);
     if (rows !== undefined) return { rows };
     const isReadable = this.daemon.databaseStatus().transactions;

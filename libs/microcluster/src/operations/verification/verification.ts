@@ -123,7 +123,7 @@ export class Verification {
 
   private table(signal: AbortSignal): VerificationTable {
     return new VerificationTable(
-      executorOn(this.deps.runtime.opened.sql, { signal, internal: true }),
+      executorOn(this.deps.runtime.opened.sql, { signal, internal: true, consistency: 'leader' }),
     );
   }
 }

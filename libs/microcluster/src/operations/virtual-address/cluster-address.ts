@@ -54,7 +54,12 @@ export class ClusterAddress {
   }
 
   read(signal: AbortSignal): Promise<string | undefined> {
-    const options = { signal, deadlineMs: TIMEOUT_MS, direct: true };
+    const options = {
+      signal,
+      deadlineMs: TIMEOUT_MS,
+      direct: true,
+      consistency: 'leader',
+    } as const;
     return this.deps.coreTables.read(({ virtualAddress }) => virtualAddress.read(), options);
   }
 
