@@ -13,7 +13,7 @@ import {
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 
 const ROWS = 6;
-const rarely = <T>(value: fc.Arbitrary<T>, oneIn = 8): fc.Arbitrary<T | undefined> =>
+export const rarely = <T>(value: fc.Arbitrary<T>, oneIn = 8): fc.Arbitrary<T | undefined> =>
   fc.oneof(
     { arbitrary: fc.constant(undefined), weight: oneIn - 1 },
     { arbitrary: value, weight: 1 },
@@ -56,7 +56,7 @@ const entity = fc.record({
 });
 
 export const MODELS = fc.tuple(entity, entity, entity);
-type Model = typeof MODELS extends fc.Arbitrary<infer T> ? T : never;
+export type Model = typeof MODELS extends fc.Arbitrary<infer T> ? T : never;
 
 const nameOf = (at: number): string => `E${at % 3}`;
 
@@ -126,7 +126,7 @@ const sorted = fc.oneof(
 );
 const order = fc.dictionary(sorted, direction, { maxKeys: 2 });
 
-const options = fc.record({
+export const OPTIONS = fc.record({
   relations: fc.oneof(
     { arbitrary: fc.constantFrom({ next: true }, { next: { next: true } }), weight: 9 },
     fc.constantFrom({}, { previous: true }, { next: { previous: true } }),
@@ -186,7 +186,7 @@ export const CHANGES: Record<string, (builder: Builder) => Builder> = {
 };
 
 export const FINDS = fc.record({
-  options,
+  options: OPTIONS,
   change: rarely(fc.constantFrom(...Object.keys(CHANGES)), 4),
   method: fc.constantFrom('getOne', 'getOneOrFail', 'getRawAndEntities', 'getManyAndCount'),
 });

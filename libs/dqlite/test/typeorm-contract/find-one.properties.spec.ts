@@ -1,6 +1,6 @@
 /** Contract: `findOne()` with to-one joins sends one query, and has the results and errors of TypeORM's two queries. */
 import fc from 'fast-check';
-import { EntitySchema, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
+import { Between, EntitySchema, MoreThan, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
@@ -56,6 +56,15 @@ const Visit = new EntitySchema<ObjectLiteral>({
   relations: {
     shop: { type: 'many-to-one', target: 'ShopTwice', createForeignKeyConstraints: false },
   },
+});
+const Report = new EntitySchema<ObjectLiteral>({
+  name: 'Report',
+  columns: {
+    id: { type: 'integer', primary: true },
+    at: { type: 'integer' },
+    body: { type: 'text' },
+  },
+  relations: { shop: { type: 'many-to-one', target: 'Shop' } },
 });
 
 describe.each(ENGINES)('findOne() with a join on $name', (engine) => {
@@ -118,6 +127,26 @@ describe.each(ENGINES)('findOne() with a join on $name', (engine) => {
     expect(await db.manager.findOne(entity, find)).toMatchObject(sale);
 
     expect(log.mock.calls.filter(([sql]) => /^SELECT.* JOIN /.test(sql))).toHaveLength(count);
+  });
+
+  it.each([
+    ['an order', { where: {}, order: { at: 'ASC' } }, 3],
+    ['a range of keys', { where: { id: MoreThan(0) }, order: { at: 'ASC' } }, 3],
+    ['an index that has the keys in reverse', { where: { at: Between(-3, -1) } }, 1],
+  ] as const)('reads only the key and the order of other rows for %s', async (_, options, id) => {
+    const db = await databases.open({ entities: [Shop, Report], synchronize: false });
+    await db.query('CREATE TABLE shop (id INTEGER PRIMARY KEY)');
+    await db.query('CREATE TABLE stored (id INTEGER PRIMARY KEY, at, shopId)');
+    await db.query('INSERT INTO stored (id, at) VALUES (1, -1), (2, -2), (3, -3)');
+    if (!('order' in options)) await db.query('CREATE INDEX stored_at ON stored (at)');
+    // The body of every other row is malformed JSON, so reading it fails.
+    await db.query(
+      `CREATE VIEW report AS SELECT *, json(iif(id = ${id}, '{}', '{')) AS body FROM stored`,
+    );
+
+    const report = await db.manager.findOne(Report, { ...options, relations: { shop: true } });
+
+    expect(report).toEqual({ id, at: -id, body: '{}', shop: null });
   });
 
   it('fails as TypeORM does if a condition ends in a comment', async () => {

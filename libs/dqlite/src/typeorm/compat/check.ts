@@ -21,6 +21,8 @@ import {
 import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import { SubjectDatabaseEntityLoader } from 'typeorm/persistence/SubjectDatabaseEntityLoader.js';
+import { RelationIdLoader } from 'typeorm/query-builder/relation-id/RelationIdLoader.js';
+import { RelationIdMetadataToAttributeTransformer } from 'typeorm/query-builder/relation-id/RelationIdMetadataToAttributeTransformer.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
 import { RdbmsSchemaBuilder } from 'typeorm/schema-builder/RdbmsSchemaBuilder.js';
@@ -32,6 +34,7 @@ import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { isDqliteError } from '../../errors/index.js';
 import { NOW } from '../column-types.js';
 import { adjustWrite } from './built-writes.js';
+import { FIND_METHODS } from './find-methods.js';
 import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
 import { columnProbe } from './schema-probes.js';
 
@@ -93,22 +96,26 @@ export const REQUIRED_METHODS: readonly (readonly [
     SelectQueryBuilder.prototype,
     [
       ...WHERE_METHODS,
+      ...FIND_METHODS,
+      'buildWhere',
       'computeDistinctCountExpression',
       'createLimitOffsetExpression',
       'createLockExpression',
+      'createOrderByCombinedWithSelectExpression',
       'createSelectDistinctExpression',
+      'createWhereClausesExpression',
       'delete',
-      'executeEntitiesAndRawResults',
-      'getQueryAndParameters',
       'getSql',
       'insert',
-      'loadRawResults',
       'mergeExpressionMap',
       'obtainQueryRunner',
+      'replacePropertyNamesForTheWholeQuery',
       'restore',
       'relation',
       'softDelete',
       'update',
+      'validateOrderByCondition',
+      'whereInIds',
     ],
   ],
   [
@@ -136,7 +143,13 @@ export const REQUIRED_METHODS: readonly (readonly [
   [
     'RawSqlResultsToEntityTransformer',
     RawSqlResultsToEntityTransformer.prototype,
-    ['hashEntityIds'],
+    ['hashEntityIds', 'transform'],
+  ],
+  ['RelationIdLoader', RelationIdLoader.prototype, ['load']],
+  [
+    'RelationIdMetadataToAttributeTransformer',
+    RelationIdMetadataToAttributeTransformer.prototype,
+    ['transform'],
   ],
   ['RdbmsSchemaBuilder', RdbmsSchemaBuilder.prototype, ['createMetadataTableIfNecessary']],
   [
@@ -233,11 +246,18 @@ function checkMetadata(entity: EntityMetadata): void {
 function checkExpressionMap(dataSource: DataSource): void {
   const builder = new SelectQueryBuilder(dataSource);
   requireFields('SelectQueryBuilder', builder, [
+    'findOptions',
     'joins',
     'parameterIndex',
     'queryRunner',
     'relationMetadatas',
   ]);
+  const hydrator = new RawSqlResultsToEntityTransformer(
+    builder.expressionMap,
+    dataSource.driver,
+    [],
+  );
+  requireFields('RawSqlResultsToEntityTransformer', hydrator, ['aliasCache', 'columnsCache']);
   const { expressionMap } = builder
     .setLock('pessimistic_write')
     .insert()
@@ -252,6 +272,7 @@ function checkExpressionMap(dataSource: DataSource): void {
     'cache',
     'callListeners',
     'commonTableExpressions',
+    'extraAppendedAndWhereCondition',
     'extraReturningColumns',
     'groupBys',
     'havings',
@@ -266,9 +287,12 @@ function checkExpressionMap(dataSource: DataSource): void {
     'onIgnore',
     'onUpdate',
     'options',
+    'orderBys',
     'parameters',
+    'queryEntity',
     'queryType',
     'relationIdAttributes',
+    'relationLoadStrategy',
     'returning',
     'selectDistinct',
     'selectDistinctOn',
@@ -280,6 +304,7 @@ function checkExpressionMap(dataSource: DataSource): void {
     'valuesSet',
     'whereEntities',
     'wheres',
+    'withDeleted',
   ]);
   requireFields('QueryExpressionMap.onUpdate', expressionMap.onUpdate, ['conflict']);
 }

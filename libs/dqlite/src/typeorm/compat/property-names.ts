@@ -2,7 +2,7 @@
  * Caches the last step in which a builder writes its statement: the replacement of property names with column names.
  * For each statement, TypeORM lists all columns and relations of the entity, and compiles a regular expression.
  *
- * The key is the statement before that step. It has the shape of the write and none of its parameters. TypeORM has by
+ * The key is the statement before that step. It has the shape of the query and none of its parameters. TypeORM has by
  * then called every transformer and function, and generated every UUID, so the cache predicts nothing about values.
  */
 import type { EntityMetadata, ObjectLiteral, QueryBuilder } from 'typeorm';

@@ -23,8 +23,9 @@ import { sentSql } from './display-sql.js';
 import { storedCondition } from './find-conditions.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
 import { createInsertBuilder } from './ported-insert-builders.js';
+import { withColumnNames } from './property-names.js';
 import { disableLocalReads } from './schema-query-runner.js';
-import { singleRowOrder } from './single-row-find.js';
+import { singleRowOrder, singleRowQuery, withChanges } from './single-row-find.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
@@ -74,9 +75,12 @@ export class DqliteSelectQueryBuilder<
     return new DqliteSoftDeleteQueryBuilder<Entity>(super.restore());
   }
 
-  /** Applications embed the result in plain SQL, which `portedFrom` does not convert. */
   override getQueryAndParameters(): [string, unknown[]] {
-    const display = super.getQueryAndParameters();
+    return this.forCaller(super.getQueryAndParameters());
+  }
+
+  /** Applications embed the result in plain SQL, which `portedFrom` does not convert. */
+  protected forCaller(display: [string, unknown[]]): [string, unknown[]] {
     return portedFrom(this.dataSource) === undefined ? display : sentSql(display);
   }
 
@@ -107,10 +111,10 @@ export class DqliteSelectQueryBuilder<
     }
   }
 
-  /** Uses a clone, as TypeORM's second query does, because a clone does not add the keys of joined entities. */
   protected override loadRawResults(runner: QueryRunner): Promise<unknown> {
     if (!this.singleRowOrder) return super.loadRawResults(runner);
-    return this.clone().orderBy(this.singleRowOrder).limit(1).loadRawResults(runner);
+    const changes = singleRowQuery(this, this.singleRowOrder);
+    return withChanges(this.expressionMap, changes, () => super.loadRawResults(runner));
   }
 
   /**
@@ -126,6 +130,10 @@ export class DqliteSelectQueryBuilder<
     };
     const bound = condition.replace(PAGE_IDS, (ids) => ids.split(', ').map(bind).join(', '));
     return super.mergeExpressionMap({ ...changes, extraAppendedAndWhereCondition: bound });
+  }
+
+  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
+    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
   }
 
   protected override getWherePredicateCondition(

@@ -1,11 +1,26 @@
 /**
  * For `take(1)` with a join, as in `findOne()`, TypeORM selects the key of the first entity, and then the rows with that
- * key. If no join can multiply rows, one query with `LIMIT 1` and the same order returns the same row.
+ * key. If no join can multiply rows, one query returns the same row.
  */
-import type { ObjectLiteral, OrderByCondition, SelectQueryBuilder } from 'typeorm';
+import assert from 'node:assert';
+import {
+  InstanceChecker,
+  type ObjectLiteral,
+  type OrderByCondition,
+  SelectQueryBuilder,
+} from 'typeorm';
+import type { Alias } from 'typeorm/query-builder/Alias.js';
 import type { JoinAttribute } from 'typeorm/query-builder/JoinAttribute.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { portedFrom } from '../ported/ported-from.js';
+
+type Builder = SelectQueryBuilder<ObjectLiteral>;
+type Changes = {
+  readonly [Name in keyof QueryExpressionMap]?: QueryExpressionMap[Name] | undefined;
+};
+
+/** The alias of the subquery that has all matching rows. */
+const ROWS = 'matches';
 
 interface QueryColumn {
   /** The form in `select()` and `orderBy()`: `alias.property`. */
@@ -17,10 +32,8 @@ interface QueryColumn {
   readonly isComputed: boolean;
 }
 
-/** @returns the order of the single query, or undefined if its result or error could differ from TypeORM's */
-export function singleRowOrder(
-  builder: SelectQueryBuilder<ObjectLiteral>,
-): OrderByCondition | undefined {
+/** @returns the order that selects the row, or undefined if the result or error of one query could differ from TypeORM's */
+export function singleRowOrder(builder: Builder): OrderByCondition | undefined {
   const { expressionMap: map, dataSource } = builder;
   const { mainAlias, joinAttributes: joins } = map;
   if (map.take !== 1 || map.skip || joins.length === 0 || !mainAlias?.hasMetadata) return undefined;
@@ -43,6 +56,63 @@ export function singleRowOrder(
     order[`${mainAlias.name}.${key.propertyPath}`] ??= 'ASC';
   if (!Object.keys(order).every((path) => isSortable(path, columns))) return undefined;
   return hasComment(map) ? undefined : order;
+}
+
+/**
+ * Returns the changes that turn the builder's query into the single query. Like the clones that TypeORM uses for its
+ * two queries, it does not add the keys of joined entities.
+ *
+ * SQLite copies all selected columns of a row into its sorter. Unless the find names a key, a subquery therefore sorts
+ * only the keys, as TypeORM's first query does.
+ */
+export function singleRowQuery(builder: Builder, order: OrderByCondition): Changes {
+  builder['validateOrderByCondition'](order);
+  const { expressionMap: map, dataSource } = builder;
+  const { name: alias, metadata } = mainAliasOf(map);
+  const keys = metadata.primaryColumns;
+  const where = builder['findOptions'].where;
+  if (keys.every((key) => isSingleValue(Reflect.get(Object(where), key.propertyPath))))
+    return { queryEntity: false, orderBys: order, limit: 1 };
+
+  const unsorted: Changes = { queryEntity: false, orderBys: {}, options: ['disable-global-order'] };
+  const rows = withChanges(map, unsorted, () => builder.getQuery());
+  const [, sorted] = withChanges(map, { orderBys: order }, () =>
+    builder['createOrderByCombinedWithSelectExpression'](ROWS),
+  );
+  const names = keys.map(({ databaseName }) => builder.escape(`${alias}_${databaseName}`));
+  const first = new SelectQueryBuilder(dataSource)
+    .select(names)
+    .from(`(${rows})`, ROWS)
+    .orderBy(sorted)
+    .limit(1);
+  const paths = keys.map((key) => `${builder.escape(alias)}.${builder.escape(key.databaseName)}`);
+  return {
+    ...unsorted,
+    extraAppendedAndWhereCondition: `(${paths.join(', ')}) = (${first.getQuery()})`,
+  };
+}
+
+/** Changes a builder for the synchronous part of `work`, which costs much less than a clone. */
+export function withChanges<T>(map: QueryExpressionMap, changes: Changes, work: () => T): T {
+  const original: Record<string, unknown> = {};
+  for (const name of Object.keys(changes)) original[name] = Reflect.get(map, name);
+  Object.assign(map, changes);
+  try {
+    return work();
+  } finally {
+    Object.assign(map, original);
+  }
+}
+
+/** For a builder on which `from()` has been called. */
+export function mainAliasOf({ mainAlias }: QueryExpressionMap): Alias {
+  assert(mainAlias);
+  return mainAlias;
+}
+
+function isSingleValue(condition: unknown): boolean {
+  if (InstanceChecker.isFindOperator(condition)) return condition.type === 'equal';
+  return condition !== undefined && condition !== null;
 }
 
 /** `isMany` is not this test, because it is also false for custom joins and inverse one-to-one relations. */
