@@ -18,6 +18,7 @@ import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { runBatch } from './batch.js';
 import { parseBatch } from './batch-input.js';
 import type { BatchResults, BatchStatement } from './batch-types.js';
+import { CachingSelectQueryBuilder } from './compat/caching-select-builder.js';
 import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { trackCacheCalls } from './compat/unawaited-operations.js';
@@ -277,10 +278,7 @@ export class DqliteDataSource extends SqliteDataSource {
         reason: 'an alias needs an entity',
       });
     }
-    const { target } = this.getMetadata(entityOrRunner);
-    return new DqliteSelectQueryBuilder<Entity>(this, queryRunner)
-      .select(alias)
-      .from(target, alias);
+    return CachingSelectQueryBuilder.of(this, this.getMetadata(entityOrRunner), alias, queryRunner);
   }
 
   /**

@@ -14,8 +14,8 @@ type Builder = QueryBuilder<ObjectLiteral>;
 interface Source {
   readonly alias: string;
   readonly entity: EntityMetadata | undefined;
-  /** Its SQL in a FROM clause. */
-  readonly from: string;
+  /** Its SQL in a FROM clause, if it is not an entity. */
+  readonly from?: string;
 }
 
 /**
@@ -66,19 +66,18 @@ function sourcesOf(builder: Builder): Source[] {
   return [
     ...known.map((it) =>
       it.hasMetadata
-        ? entitySource(it.name, it.metadata)
+        ? { alias: it.name, entity: it.metadata }
         : {
             alias: it.name,
             entity: undefined,
             from: it.subQuery ?? quoteAlways(it.tablePath ?? ''),
           },
     ),
-    ...pending.map((it) => entitySource(it.alias, it.relationMetadata.inverseEntityMetadata)),
+    ...pending.map((it) => ({
+      alias: it.alias,
+      entity: it.relationMetadata.inverseEntityMetadata,
+    })),
   ];
-}
-
-function entitySource(alias: string, entity: EntityMetadata): Source {
-  return { alias, entity, from: quoteAlways(entity.tablePath) };
 }
 
 function subqueryOf(
@@ -91,7 +90,7 @@ function subqueryOf(
 /** Follows the SQL through views, subqueries and common table expressions, as the conversion of the statement will. */
 function selectedColumn(
   builder: Builder,
-  { alias, from }: Source,
+  { alias, entity, from = quoteAlways(entity?.tablePath ?? '') }: Source,
   sql: string,
 ): ConditionColumn | undefined {
   const query = `${commonTablesOf(builder)}SELECT ${sql} FROM ${from} ${quoteAlways(alias)}`;

@@ -5,6 +5,7 @@
 import type { ObjectLiteral } from 'typeorm';
 import { formatUtc } from '../parameters.js';
 import type { NamedStatement, RowConversion } from '../ported/ported-statements.js';
+import { sqlCache } from '../ported/sql-cache.js';
 import type { BuiltQuery, FollowedResult } from '../read-back.js';
 
 interface Query {
@@ -22,6 +23,29 @@ const queries = new WeakMap<
 
 /** A named parameter in a query builder. With three dots, it expands to every value of a list. */
 const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
+
+/** A statement, split at its named parameters. */
+interface Template {
+  /** The statement with one `?` for each name. */
+  readonly sql: string;
+  /** The text before each name, and after the last. */
+  readonly texts: readonly string[];
+  readonly names: readonly {
+    readonly name: string;
+    readonly isList: boolean;
+    readonly text: string;
+  }[];
+}
+
+const templates = sqlCache((sql): Template => {
+  const texts = sql.split(NAMED).filter((_, at) => at % 3 === 0);
+  const names = Array.from(sql.matchAll(NAMED), ([text, dots, name = '']) => ({
+    name,
+    isList: dots !== undefined,
+    text,
+  }));
+  return { sql: texts.join('?'), texts, names };
+});
 
 /**
  * Replaces named parameters as TypeORM's SQLite drivers do, and records the parameterized form for {@link
@@ -96,14 +120,18 @@ function replaceNames(
   parameters: ObjectLiteral,
   write: (value: unknown, isListed: boolean) => string,
 ): string {
-  return sql.replaceAll(NAMED, (full, list: string | undefined, name: string) => {
-    if (!Object.hasOwn(parameters, name)) return full;
+  const template = templates.memo(sql);
+  const replacements = template.names.map(({ name, isList: mayBeList, text }) => {
+    if (!Object.hasOwn(parameters, name)) return text;
     const value: unknown = parameters[name];
-    const isList = list !== undefined && Array.isArray(value);
+    const isList = mayBeList && Array.isArray(value);
     const toSql = (it: unknown): string =>
       typeof it === 'function' ? String(it()) : write(it, isList);
     return isList ? value.map(toSql).join(', ') : toSql(value);
   });
+  // Return the same string each time, so that the caches of later steps need not hash it again.
+  if (replacements.every((it) => it === '?')) return template.sql;
+  return template.texts.reduce((text, next, at) => text + replacements[at - 1] + next);
 }
 
 function toDisplayValue(value: unknown): unknown {
