@@ -4,6 +4,7 @@ export { encodeHandshake, encodePositionRequest, encodeRequest } from './encode-
 export { parseFailure } from './failure.js';
 export { FrameDecoder } from './frame-decoder.js';
 export { MalformedMessage } from './malformed.js';
+export { canCompare, type ChainLink, encodeLink, SKIPPED } from './request-chains.js';
 export { isStopNotice } from './stop-notice.js';
 export type {
   DumpedFile,

@@ -112,7 +112,7 @@ describe('the round trips of a batch', () => {
         times(60, (at) => (at < 10 ? 'ok' : MISSED)),
       );
     });
-    expect(count).toBe(4);
+    expect(count).toBe(3);
     expect(await orders()).toBe(10);
   });
 });

@@ -10,6 +10,9 @@ import type { Channel } from './channel.js';
 import { requestOne, requestRows } from './exchanges.js';
 import { hasRows } from './server-failure.js';
 
+/** The version of the pinned engine's extensions that has added request chains. */
+export const CHAINS_VERSION = 2;
+
 /** SQLite's own limit. */
 const SQLITE_MAX_PARAMETERS = 32_766;
 const PARSE_FAILURE = 1005;
@@ -25,6 +28,8 @@ const WRITE_WITH_ROWS = encodeRequest({
 export class Capabilities {
   /** Whether the server is known to be the pinned engine. Any other server gets every probe and workaround. */
   isPinned = false;
+  /** Whether the server can skip the rest of a pipelined sequence. */
+  hasChains = false;
   readonly #channel: Channel;
   #maxParameters: number | undefined;
   #hasReturning: boolean | undefined;

@@ -387,6 +387,7 @@ export class DqliteConnection {
     const session = new SqlSession(this.#channel, this.#schema, this.#preparedStatements);
     // Only the pinned engine reports positions, which a local connection requires.
     session.server.isPinned = this.#isLocal;
+    session.server.hasChains = this.#isLocal;
     await session.warmUp(deadline);
     this.#session = session;
   }

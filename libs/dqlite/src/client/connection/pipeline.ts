@@ -1,7 +1,14 @@
 /** Sends the statements of one or more callers at once, and matches the responses to them. */
-import { DqliteError, isDqliteError } from '../../errors/index.js';
-import { encodeRequest } from '../../wire/index.js';
+import { DqliteError, isDqliteError, toError } from '../../errors/index.js';
+import {
+  canCompare,
+  type ChainLink,
+  encodeLink,
+  encodeRequest,
+  SKIPPED,
+} from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
+import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { type Reply, requestAll } from './exchanges.js';
 import { atStatement, RowCounter, type Step, type StepResult } from './sequence.js';
@@ -20,10 +27,21 @@ export interface EncodedStep extends Step {
 export interface Outcome {
   /** The results of the statements before the first error. */
   readonly results: StepResult[];
-  /** The first error or missed expectation. The statements after it have run too. */
+  /** The first error or missed expectation. The statements after it have not run. */
   error: DqliteError | undefined;
   /** How long the statements delayed those after them, in milliseconds. */
   ms: number;
+}
+
+interface Request {
+  readonly frame: Buffer;
+  readonly handle: (reply: Reply) => void;
+  /** Set if it belongs to a chain. */
+  readonly link?: ChainLink | undefined;
+  /** Whether it must run, given the responses so far. By default, it must. */
+  readonly isNeeded?: () => boolean;
+  /** Without chains: whether it is sent only after all earlier responses have arrived. */
+  readonly waits?: boolean;
 }
 
 /** Inside a transaction, BEGIN fails and changes nothing. */
@@ -33,23 +51,27 @@ const SQLITE_ERROR = 1;
 const TRANSACTION_STATE_UNKNOWN = 'the node did not confirm that its transaction was still open';
 
 /**
- * The requests of one round trip. Writes need an open transaction. An error can abort it (`ON CONFLICT ROLLBACK`, a
- * trigger, a full disk), so a BEGIN goes before each write that follows another request. Without that BEGIN, the write
- * would autocommit.
+ * The requests of one or more callers. A caller's statements form a chain, which stops at its first error or missed
+ * expectation. If the server supports chains, all requests take one round trip. Otherwise the client waits for the
+ * outcome of each statement before it sends the same caller's next one.
+ *
+ * Writes need an open transaction. An error can abort it (`ON CONFLICT ROLLBACK`, a trigger, a full disk), so a BEGIN
+ * goes before each write that can follow an error. Without that BEGIN, the write would autocommit.
  */
 export class Pipeline {
   /** After {@link send}: the first error that concerns the transaction or the connection, and not one statement. */
   failure: DqliteError | undefined;
   readonly #channel: Channel;
   readonly #effect: Effect;
-  readonly #frames: Buffer[] = [];
-  readonly #handlers: ((reply: Reply) => void)[] = [];
+  readonly #requests: Request[] = [];
+  #usesChains: boolean;
   #needsGuard = false;
   /** Whether the last BEGIN showed that a transaction is open. If not, the next write may have autocommitted. */
   #isOpen = true;
 
-  constructor(channel: Channel, effect: Effect = 'transaction') {
+  constructor(channel: Channel, server: Capabilities, effect: Effect = 'transaction') {
     this.#channel = channel;
+    this.#usesChains = server.hasChains;
     this.#effect = effect;
   }
 
@@ -61,38 +83,47 @@ export class Pipeline {
 
   /** Like BEGIN, a savepoint leaves a transaction open in any case. */
   savepoint(name: string): void {
-    if (this.#needsGuard) this.guard();
+    if (this.#needsGuard) this.#guard();
     this.command(`SAVEPOINT ${name}`);
     this.#needsGuard = false;
   }
 
-  /** Adds the BEGIN that reveals an aborted transaction. */
-  guard(): void {
-    this.#push(BEGIN, ({ response }) => {
-      this.#isOpen = response.type !== 'failure' || response.code === SQLITE_ERROR;
-      if (response.type !== 'failure')
-        this.failure ??= new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
-      else if (!this.#isOpen) this.#fail(response);
-    });
-    this.#needsGuard = false;
-  }
-
-  /** Adds one caller's statements. @returns their outcome, which {@link send} fills in */
-  add(steps: readonly EncodedStep[]): Outcome {
+  /**
+   * Adds one caller's statements.
+   *
+   * @param undo transaction control that runs only if they fail, and must then succeed
+   * @returns their outcome, which {@link send} fills in
+   */
+  add(steps: readonly EncodedStep[], undo?: string): Outcome {
     const outcome: Outcome = { results: [], error: undefined, ms: 0 };
     const counter = new RowCounter();
     if (steps.some(({ needsRefresh }) => needsRefresh)) this.#require(REFRESH_SCHEMA);
-    for (const step of steps) {
-      if (step.statement.writes && this.#needsGuard) this.guard();
-      this.#push(step.frame, ({ response, ms }) => {
-        outcome.ms += ms;
-        const result = this.#resultOf(step, response);
-        if (result instanceof DqliteError) outcome.error ??= atStatement(result, step.index);
-        else if (outcome.error === undefined) {
-          outcome.results.push(result);
-          outcome.error = counter.check(step, result);
-        }
+    if (steps.some(({ expectRows }) => expectRows && !canCompare(expectRows)))
+      this.#usesChains = false;
+    if (this.#needsGuard && steps.some(({ statement }) => statement.writes)) this.#guard();
+    const isChain = steps.length > 1 || undo !== undefined;
+    for (const [at, step] of steps.entries()) {
+      const isContinuation = at > 0 && step.index === steps[at - 1]?.index;
+      this.#push({
+        frame: step.frame,
+        link: isChain ? linkOf(step, at === 0, isContinuation) : undefined,
+        isNeeded: () => outcome.error === undefined,
+        // The read that completes a write is part of the same statement.
+        waits: at > 0 && (!isContinuation || step.statement.writes),
+        handle: ({ response, ms }) => {
+          outcome.ms += ms;
+          const result = this.#resultOf(step, response);
+          if (result instanceof DqliteError) outcome.error ??= atStatement(result, step.index);
+          else if (outcome.error === undefined) {
+            outcome.results.push(result);
+            outcome.error = counter.check(step, result);
+          }
+        },
       });
+    }
+    if (undo !== undefined) {
+      const isNeeded = (): boolean => outcome.error !== undefined;
+      this.#require(encodeCommand(undo), { link: { role: 'if-failed' }, isNeeded, waits: true });
     }
     return outcome;
   }
@@ -102,20 +133,73 @@ export class Pipeline {
    * may have autocommitted.
    */
   async send(deadline: Deadline): Promise<this> {
-    const replies = await requestAll(this.#channel, this.#frames, this.#effect, deadline);
-    replies.forEach((reply, at) => this.#handlers[at]?.(reply));
+    await (this.#usesChains ? this.#sendChains(deadline) : this.#sendInTurns(deadline));
     if (this.failure !== undefined && this.#channel.ended !== undefined) throw this.failure;
     return this;
   }
 
-  #push(frame: Buffer, handler: (reply: Reply) => void): void {
-    this.#frames.push(frame);
-    this.#handlers.push(handler);
+  async #sendChains(deadline: Deadline): Promise<void> {
+    const frames = this.#requests.map(({ frame, link }) =>
+      link ? encodeLink(frame, link) : frame,
+    );
+    const replies = await requestAll(this.#channel, frames, this.#effect, deadline);
+    for (const [at, reply] of replies.entries()) {
+      const request = this.#requests[at];
+      const hasRun = reply.response.type !== 'failure' || reply.response.code !== SKIPPED;
+      if (hasRun !== (request?.isNeeded?.() ?? true)) {
+        const reason = 'the node and the client disagree on whether a statement has failed';
+        this.#close(new DqliteError('PROTOCOL', { address: this.#channel.address, reason }));
+      }
+      if (hasRun) request?.handle(reply);
+    }
+  }
+
+  async #sendInTurns(deadline: Deadline): Promise<void> {
+    const turn: Request[] = [];
+    let hasSent = false;
+    const flush = async (): Promise<void> => {
+      const requests = turn.splice(0);
+      const frames = requests.map(({ frame }) => frame);
+      const replies = await requestAll(this.#channel, frames, this.#effect, deadline).catch(
+        (error: unknown) => {
+          // A deadline that expires between two turns must end the transaction too.
+          if (hasSent) this.#channel.destroy(toError(error));
+          throw error;
+        },
+      );
+      hasSent = true;
+      replies.forEach((reply, at) => requests[at]?.handle(reply));
+    };
+    for (const request of this.#requests) {
+      if (request.waits && turn.length > 0) await flush();
+      if (this.failure !== undefined) return;
+      if (request.isNeeded?.() ?? true) turn.push(request);
+    }
+    if (turn.length > 0) await flush();
+  }
+
+  #push(request: Request): void {
+    this.#requests.push(request);
     this.#needsGuard = true;
   }
 
-  #require(frame: Buffer): void {
-    this.#push(frame, ({ response }) => response.type === 'failure' && this.#fail(response));
+  #require(frame: Buffer, condition?: Omit<Request, 'frame' | 'handle'>): void {
+    const handle = ({ response }: Reply): void => {
+      if (response.type === 'failure') this.#fail(response);
+    };
+    this.#push({ frame, handle, ...condition });
+  }
+
+  /** Adds the BEGIN that reveals an aborted transaction. */
+  #guard(): void {
+    const handle = ({ response }: Reply): void => {
+      this.#isOpen = response.type !== 'failure' || response.code === SQLITE_ERROR;
+      if (response.type !== 'failure')
+        this.failure ??= new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
+      else if (!this.#isOpen) this.#fail(response);
+    };
+    this.#push({ frame: BEGIN, handle });
+    this.#needsGuard = false;
   }
 
   #resultOf({ statement }: Step, response: Reply['response']): StepResult | DqliteError {
@@ -163,6 +247,16 @@ export class Pipeline {
     this.#channel.destroy(error);
     throw error;
   }
+}
+
+function linkOf(step: Step, isFirst: boolean, isContinuation: boolean): ChainLink {
+  return {
+    role: isFirst ? 'first' : 'unless-failed',
+    addsToCount: isContinuation,
+    countsResultRows: step.statement.returning,
+    expectedCount: step.expectAffected,
+    expectedRows: step.expectRows,
+  };
 }
 
 export function encodeCommand(sql: string): Buffer {

@@ -93,7 +93,7 @@ export class SequenceRunner {
 
   /** The transaction state does not record this read transaction, so a lost read can be retried. */
   async #readOnly(steps: readonly EncodedStep[], deadline: Deadline): Promise<StepResult[]> {
-    const pipeline = new Pipeline(this.channel, 'none').command('BEGIN');
+    const pipeline = new Pipeline(this.channel, this.server, 'none').command('BEGIN');
     const outcome = pipeline.add(steps);
     const { failure } = await pipeline.command('ROLLBACK').send(deadline);
     if (failure !== undefined) this.channel.destroy(failure);
@@ -134,7 +134,7 @@ export class SequenceRunner {
   ): Promise<Outcome> {
     await this.requireReturning(steps, deadline);
     for (const { statement } of steps) this.transaction.sending(statement);
-    const pipeline = new Pipeline(this.channel);
+    const pipeline = new Pipeline(this.channel, this.server);
     if (savepoint !== undefined) pipeline.savepoint(savepoint);
     const outcome = pipeline.add(steps);
     const { failure } = await pipeline.send(deadline);
@@ -142,14 +142,14 @@ export class SequenceRunner {
     return outcome;
   }
 
-  /** If the savepoint is gone, an error has aborted the transaction, and the pipeline may have begun another. */
+  /** If the savepoint is gone, an error has aborted the transaction. */
   async #undo(savepoint: string): Promise<void> {
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
     try {
-      const undo = new Pipeline(this.channel).command(`ROLLBACK TO ${savepoint}`);
+      const undo = new Pipeline(this.channel, this.server).command(`ROLLBACK TO ${savepoint}`);
       const { failure } = await undo.command(`RELEASE ${savepoint}`).send(deadline);
       if (failure === undefined) return;
-      await new Pipeline(this.channel).command('ROLLBACK').send(deadline);
+      await new Pipeline(this.channel, this.server).command('ROLLBACK').send(deadline);
       this.transaction.endedByError();
     } catch (error) {
       this.channel.destroy(toError(error));

@@ -7,12 +7,12 @@ import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
 import { BriefTransactions } from './brief-transaction.js';
-import { Capabilities } from './capabilities.js';
+import { Capabilities, CHAINS_VERSION } from './capabilities.js';
 import type { Channel } from './channel.js';
 import type { QueryResult } from './exchanges.js';
 import { FastPath } from './fast-path.js';
 import { streamResult } from './result-stream.js';
-import type { Outcome } from './pipeline.js';
+import { type Outcome, Pipeline } from './pipeline.js';
 import { needsSavepoint, type Sequence, type StepResult } from './sequence.js';
 import { SequenceRunner } from './sequence-runner.js';
 import { SessionLock } from './session-lock.js';
@@ -158,8 +158,10 @@ export class SqlSession {
 
   /** Finds out whether the server is the pinned engine, which alone has the extensions. */
   async enableExtensions(deadline: Deadline, maxRetainedPages?: number): Promise<void> {
-    this.#queue.isEnabled = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows.length > 0;
+    const [row] = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows;
+    this.#queue.isEnabled = row !== undefined;
     this.server.isPinned = this.#queue.isEnabled;
+    this.server.hasChains = Number(row?.[0]) >= CHAINS_VERSION;
     if (this.#queue.isEnabled && maxRetainedPages !== undefined) {
       const pragma = classify(`PRAGMA microcluster_max_retained_pages=${maxRetainedPages}`);
       await this.#runner.command(pragma, [], deadline);
@@ -286,7 +288,7 @@ export class SqlSession {
   async #sendBatch({ first, verify, writes, deadline }: BatchRequest): Promise<readonly Outcome[]> {
     const all = [...first, ...writes];
     for (const { statement } of all.flat()) this.#transaction.sending(statement);
-    const outcomes = await sendBatch(this.#channel, all, deadline);
+    const outcomes = await sendBatch(new Pipeline(this.#channel, this.server), all, deadline);
     for (const { error } of outcomes.slice(0, first.length)) {
       if (error !== undefined) throw error;
     }

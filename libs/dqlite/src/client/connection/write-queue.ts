@@ -29,7 +29,7 @@ export const EXCLUSIVE_GRANT: Grant = { isShared: false, isProvisional: false };
  */
 export const CHECK_AFTER_MS = 1000;
 
-/** Other builds of libdqlite return no row for it. */
+/** Returns the version of the extensions. Other builds of libdqlite return no row for it. */
 export const ENABLE_EXTENSIONS = classify('PRAGMA microcluster_extensions');
 
 /** The cheapest request: it runs no SQL. */
