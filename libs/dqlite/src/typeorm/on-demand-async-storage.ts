@@ -15,7 +15,7 @@ const unreachableScopes = new FinalizationRegistry<() => void>((release) => rele
  * callback in the process while a storage is enabled, which costs a fifth of the time of an HTTP request.
  */
 export class OnDemandAsyncStorage<T> {
-  private readonly storage = new AsyncLocalStorage<Scope<T> | undefined>();
+  private readonly storage = new AsyncLocalStorage<Scope<T> | null | undefined>();
   private open = 0;
 
   constructor() {
@@ -30,10 +30,22 @@ export class OnDemandAsyncStorage<T> {
 
   /** The value of the caller's innermost matching scope, even if that scope has ended. */
   find(matches: (value: T, hasEnded: boolean) => boolean): T | undefined {
-    for (let scope = this.storage.getStore(); scope !== undefined; scope = scope.outer) {
+    for (let scope = this.storage.getStore(); scope; scope = scope.outer) {
       if (matches(scope.value, scope.hasEnded)) return scope.value;
     }
     return undefined;
+  }
+
+  /** Like {@link find}, but also after all scopes have ended. It enables the storage for a moment. */
+  findAfterEnd(matches: (value: T) => boolean): T | undefined {
+    const release = this.keepEnabled();
+    // Enable the storage. `run()` skips that for the current store, which is undefined in a disabled one.
+    this.storage.run(null, () => undefined);
+    try {
+      return this.find(matches);
+    } finally {
+      release();
+    }
   }
 
   /** Keeps ended scopes visible to {@link find}. @returns a function to call once when that is no longer needed */
@@ -78,7 +90,7 @@ export class OnDemandAsyncStorage<T> {
   }
 
   private innermost(): Scope<T> | undefined {
-    const scope = this.storage.getStore();
+    const scope = this.storage.getStore() ?? undefined;
     return scope?.hasEnded === true ? openOuterScope(scope) : scope;
   }
 }

@@ -23,9 +23,9 @@ import type {
   SqlRow,
   TransactionMode,
 } from '../../engine/engine.js';
-import { databaseErrorOf, DqliteError, isDqliteError } from '../../errors/index.js';
+import { databaseErrorOf, DqliteError, isDqliteError, toError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
-import type { SqlParameter } from '../../values.js';
+import { copyParameter, type SqlParameter } from '../../values.js';
 import { transactionEnded } from '../transaction-level.js';
 import type { ContendedReads } from './contended-reads.js';
 
@@ -45,6 +45,8 @@ export class OptimisticConnection implements SqlConnection {
   isAfterCallback = false;
   /** Set once the attempt has asked for the lock. It stays rejected after a failure, so no later statement runs. */
   locking: Promise<SqlConnection> | undefined;
+  /** Called with the error of {@link locking}, before any statement rejects with it. */
+  onLockFailed: ((error: Error) => void) | undefined;
   /** The options of BEGIN with their remaining time. They limit the wait for the lock, as in `transaction()`. */
   #options: () => SqlCallOptions = () => ({});
   readonly #reads: SqlBatchStatement[] = [];
@@ -138,7 +140,7 @@ export class OptimisticConnection implements SqlConnection {
     const read = { sql, parameters: parameters.map(this.#keep) };
     const startedAt = performance.now();
     // The check has the consistency level of the transaction, so this read need not be linearizable.
-    const running = this.engine.run(sql, parameters, { ...options, consistency: 'leader' });
+    const running = this.engine.run(sql, read.parameters, { ...options, consistency: 'leader' });
     this.#running.add(running);
     try {
       const result = await running;
@@ -156,11 +158,10 @@ export class OptimisticConnection implements SqlConnection {
     }
   }
 
-  /** Counts the size of a value. Copies a blob, because the callback may change it in place. */
-  readonly #keep = <T>(value: T): T | Buffer => {
-    const isBlob = value instanceof Uint8Array;
-    this.#bytes += isBlob || typeof value === 'string' ? value.length : 8;
-    return isBlob ? Buffer.from(value) : value;
+  /** Counts the size of a value. Copies it, because the callback may change it in place. */
+  readonly #keep = <T>(value: T): T => {
+    this.#bytes += value instanceof Uint8Array || typeof value === 'string' ? value.length : 8;
+    return copyParameter(value);
   };
 
   async #commitBatch(
@@ -183,7 +184,10 @@ export class OptimisticConnection implements SqlConnection {
 
   #lock(): Promise<SqlConnection> {
     this.needsLock = true;
-    return (this.locking ??= this.#beginAndCheck(this.#options));
+    return (this.locking ??= this.#beginAndCheck(this.#options).catch((error: unknown) => {
+      this.onLockFailed?.(toError(error));
+      throw error;
+    }));
   }
 
   async #beginAndCheck(remaining: () => SqlCallOptions): Promise<SqlConnection> {

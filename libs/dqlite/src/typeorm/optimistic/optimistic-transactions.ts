@@ -16,6 +16,7 @@ import { TracedConnection } from '../traced-engine.js';
 import { transactionEnded } from '../transaction-level.js';
 import { ambientLevel } from '../transaction-scope.js';
 import { ContendedReads, keyOf } from './contended-reads.js';
+import { expectRejections } from './expected-rejections.js';
 import { OptimisticConnection } from './optimistic-connection.js';
 import { QueuedWrites } from './queued-writes.js';
 
@@ -111,6 +112,8 @@ class OptimisticTransactions {
       if (connection.conflict === undefined && !isUnavailable(cause))
         await connection.checkReads(currentOptions());
       throw error;
+    } finally {
+      if (connection.conflict) runner.discard();
     }
   }
 
@@ -140,15 +143,27 @@ class OptimisticTransactions {
 }
 
 class OptimisticQueryRunner extends PooledQueryRunner {
+  readonly #connection: IdleTimeoutConnection;
+
   constructor(
     driver: EngineDriver,
     private readonly attempt: OptimisticConnection,
   ) {
     super(driver, 'master');
-    this.dedicated = new IdleTimeoutConnection(new TracedConnection(attempt, undefined));
+    this.#connection = new IdleTimeoutConnection(new TracedConnection(attempt, undefined));
+    this.dedicated = this.#connection;
+    attempt.onLockFailed = (error) => {
+      expectRejections(error);
+      this.discard();
+    };
   }
 
-  takeLock(): Promise<unknown> | undefined {
+  /** Records that the attempt cannot commit, whatever its callback does. */
+  discard(): void {
+    expectRejections(this.#connection);
+  }
+
+  override takeLock(): Promise<unknown> | undefined {
     return this.attempt.takeLock();
   }
 }

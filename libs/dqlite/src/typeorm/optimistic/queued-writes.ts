@@ -14,6 +14,7 @@ import type { PooledQueryRunner } from '../pooled-query-runner.js';
 import { currentOptions } from '../query-options.js';
 import type { TransactionLevel, WriteQueue } from '../transaction-level.js';
 import { transactionScopes } from '../transaction-scope.js';
+import { expectRejections } from './expected-rejections.js';
 import type { OptimisticConnection } from './optimistic-connection.js';
 
 export class QueuedWrites implements WriteQueue {
@@ -86,9 +87,10 @@ export class QueuedWrites implements WriteQueue {
       await child.commit(createDeadline, () => Promise.resolve());
     } catch (cause) {
       const reason = 'a statement of writes.add() has failed, so the transaction is rolled back';
-      level.fail(
-        new DqliteError('STATEMENT_REFUSED', { statement: 'The statement', reason }, { cause }),
-      );
+      const details = { statement: 'The statement', reason };
+      const refusal = new DqliteError('STATEMENT_REFUSED', details, { cause });
+      expectRejections(refusal);
+      level.fail(refusal);
       throw shiftIndex(cause, firstIndex);
     }
   }
