@@ -50,6 +50,7 @@ export const REQUIRED_BY_DEFAULT = [
 export const DATABASE_SAFETY_TESTS = [
   'disk/later-format.',
   'faults/safety.',
+  'typeorm-contract/added-values.',
   'typeorm-contract/after-commit.',
   'typeorm-contract/ambient-transactions.',
   'typeorm-contract/batch-group-commit.',
@@ -57,5 +58,6 @@ export const DATABASE_SAFETY_TESTS = [
   'typeorm-contract/local-reads.',
   'typeorm-contract/nested.spec.',
   'typeorm-contract/optimistic',
+  'typeorm-contract/stopped-sequences.',
   'typeorm-contract/transactions.',
 ].map((path) => `libs/dqlite/test/${path}`);

@@ -38,13 +38,23 @@ export function isMutableParameter(value: unknown): value is Date | Uint8Array |
   return value instanceof Date || value instanceof Uint8Array || value instanceof ArrayBuffer;
 }
 
+/** The byte arrays that no caller has. A statement passes several layers, of which only the first copies its bytes. */
+const copies = new WeakSet<object>();
+
 /** Copies a date or a byte array, because the caller may change it while its statement waits. Returns any other value. */
 export function copyParameter<T>(value: T): T;
 export function copyParameter(value: unknown): unknown {
-  if (!isMutableParameter(value)) return value;
+  if (typeof value !== 'object' || !isMutableParameter(value) || copies.has(value)) return value;
   if (value instanceof Date) return new Date(value);
   if (value instanceof ArrayBuffer) return value.slice(0);
-  return Buffer.isBuffer(value) ? Buffer.from(value) : new Uint8Array(value);
+  const copy = Buffer.isBuffer(value) ? Buffer.from(value) : new Uint8Array(value);
+  copies.add(copy);
+  return copy;
+}
+
+/** Copies the parameters of a statement that may have to wait. */
+export function copyParameters<T>(parameters: readonly T[]): T[] {
+  return Array.from(parameters, (value) => copyParameter(value));
 }
 
 /**

@@ -1,7 +1,7 @@
 /** A connection that one caller uses exclusively, for statements and transactions that belong together. */
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { performance } from '../timers.js';
-import type { SqlParameter } from '../values.js';
+import { copyParameters, type SqlParameter } from '../values.js';
 import { BEGIN_BRIEF_EXCLUSIVE } from './connection/brief-transaction.js';
 import type { DqliteConnection } from './connection/connection.js';
 import type { QueryResult } from './connection/exchanges.js';
@@ -171,9 +171,10 @@ export class ClientLease {
   /** Runs one statement that returns no rows. */
   async exec(
     sql: string,
-    parameters: readonly SqlParameter[] = [],
+    given: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<ExecResult> {
+    const parameters = copyParameters(given);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
     return this.#runAnywhere(statement, deadline, options, (session) =>
@@ -184,9 +185,10 @@ export class ClientLease {
   /** Runs one statement and collects its rows. */
   async query(
     sql: string,
-    parameters: readonly SqlParameter[] = [],
+    given: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<QueryResult> {
+    const parameters = copyParameters(given);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
     return this.#runAnywhere(statement, deadline, options, (session) =>
@@ -224,7 +226,7 @@ export class ClientLease {
     parameters: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): AsyncGenerator<StreamedRow, void, undefined> {
-    return rowsOf(this.streamParts(sql, parameters, options));
+    return rowsOf(this.streamParts(sql, copyParameters(parameters), options));
   }
 
   /** Like {@link stream}, but yields the rows in the chunks in which they arrive. */

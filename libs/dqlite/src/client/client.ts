@@ -1,6 +1,6 @@
 /** The client for one replicated database. It finds the leader, serializes writers, and retries when that is safe. */
 import { DqliteError, errorAfterRollback } from '../errors/index.js';
-import type { SqlParameter } from '../values.js';
+import { copyParameters, type SqlParameter } from '../values.js';
 import type { DumpedFile } from '../wire/index.js';
 import { GroupCommit } from './batching/group-commit.js';
 import { ClientLease, type LeaseHost } from './client-lease.js';
@@ -158,9 +158,10 @@ export class DqliteClient {
    */
   async exec(
     sql: string,
-    parameters: readonly SqlParameter[] = [],
+    given: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<ExecResult> {
+    const parameters = copyParameters(given);
     const statements = classifyAll(sql);
     if (statements.length > 1) return this.#script(statements, parameters, options);
     // If `sql` contains no statement, classify() throws.
@@ -190,9 +191,10 @@ export class DqliteClient {
   /** Runs one statement in its own transaction and returns its rows. */
   async query(
     sql: string,
-    parameters: readonly SqlParameter[] = [],
+    given: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<QueryResult> {
+    const parameters = copyParameters(given);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
     return this.#run({
@@ -235,7 +237,7 @@ export class DqliteClient {
     parameters: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): AsyncGenerator<StreamedRow, void, undefined> {
-    return rowsOf(this.streamParts(sql, parameters, options));
+    return rowsOf(this.streamParts(sql, copyParameters(parameters), options));
   }
 
   /** Like {@link stream}, but yields the rows in the chunks in which they arrive. */

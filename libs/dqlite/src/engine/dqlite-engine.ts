@@ -2,7 +2,7 @@
 import { atStatement, batchOf, EMPTY_RESULT } from '../client/connection/sequence.js';
 import type { ClientLease, DqliteClient, SqlBatchStatement } from '../client/index.js';
 import { DqliteError } from '../errors/index.js';
-import type { SqlParameter, SqlValue } from '../values.js';
+import { copyParameters, type SqlParameter, type SqlValue } from '../values.js';
 import type {
   SqlAcquireOptions,
   SqlBatchOptions,
@@ -68,7 +68,12 @@ export class DqliteEngine implements SqlEngine {
     parameters: readonly SqlParameter[] = [],
     options?: SqlCallOptions,
   ): Promise<SqlResult> {
-    return runOn(this.client, this.stored, new BoundStatement(sql, parameters), options);
+    return runOn(
+      this.client,
+      this.stored,
+      new BoundStatement(sql, copyParameters(parameters)),
+      options,
+    );
   }
 
   batch(
@@ -83,7 +88,12 @@ export class DqliteEngine implements SqlEngine {
     parameters: readonly SqlParameter[] = [],
     options?: SqlCallOptions,
   ): AsyncIterable<SqlRow> {
-    return streamOn(this.client, this.stored, new BoundStatement(sql, parameters), options);
+    return streamOn(
+      this.client,
+      this.stored,
+      new BoundStatement(sql, copyParameters(parameters)),
+      options,
+    );
   }
 
   async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -113,7 +123,7 @@ class DqliteLease implements SqlConnection {
     parameters: readonly SqlParameter[] = [],
     options?: SqlCallOptions,
   ): Promise<SqlResult> {
-    const statement = new BoundStatement(sql, parameters);
+    const statement = new BoundStatement(sql, copyParameters(parameters));
     if (statement.parsed.kind === 'ddl') this.changedSchema = true;
     return runOn(this.lease, this.stored, statement, options);
   }
@@ -130,7 +140,12 @@ class DqliteLease implements SqlConnection {
     parameters: readonly SqlParameter[] = [],
     options?: SqlCallOptions,
   ): AsyncIterable<SqlRow> {
-    return streamOn(this.lease, this.stored, new BoundStatement(sql, parameters), options);
+    return streamOn(
+      this.lease,
+      this.stored,
+      new BoundStatement(sql, copyParameters(parameters)),
+      options,
+    );
   }
 
   begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {

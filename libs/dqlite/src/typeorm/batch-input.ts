@@ -2,7 +2,6 @@
 import { type Driver, InstanceChecker, QueryFailedError, TypeORMError } from 'typeorm';
 import { atStatement, classifyBatched } from '../client/connection/sequence.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
-import { copyParameter } from '../values.js';
 import {
   type Builder,
   checkBatchable,
@@ -10,7 +9,7 @@ import {
   isBuilder,
   runnerOf,
 } from './compat/batched-builder.js';
-import { parameterizedSql } from './compat/display-sql.js';
+import { copyValues, parameterizedSql } from './compat/display-sql.js';
 import { type PendingRows, SavedRows } from './compat/saved-rows.js';
 import type { BuiltQuery } from './read-back.js';
 import type { TransactionLevel } from './transaction-level.js';
@@ -93,10 +92,8 @@ function parseSql(
   index: number,
 ): Omit<BatchInput, 'expectAffected'> {
   const sent = parameterizedSql(sql, parameters);
-  // The array of `getQueryAndParameters()` is kept, because it identifies the conversions.
-  const values = sent.values === parameters ? parameters.map(copyParameter) : parameters;
   try {
-    return { source: [sql, values], writes: classifyBatched(sent.sql).writes };
+    return { source: [sql, copyValues(sql, parameters)], writes: classifyBatched(sent.sql).writes };
   } catch (error) {
     throw withIndex(new QueryFailedError(sql, parameters, toError(error)), index);
   }

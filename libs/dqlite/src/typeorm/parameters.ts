@@ -1,6 +1,6 @@
 /** Converts the parameters from TypeORM and the application to values that both engines store identically. */
 import { DqliteError } from '../errors/index.js';
-import { copyParameter, type SqlParameter } from '../values.js';
+import type { SqlParameter } from '../values.js';
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
@@ -25,7 +25,7 @@ export class PreparedValue {
 
 /**
  * Parses the parameters of one statement. Booleans become 0 and 1, dates become UTC strings with milliseconds
- * (`2026-01-31 12:00:00.000`), and byte arrays are copied to Buffers.
+ * (`2026-01-31 12:00:00.000`), and byte arrays become Buffers.
  *
  * @throws DqliteError `INVALID_PARAMETER` for a value that SQLite or the wire protocol would change silently
  */
@@ -58,8 +58,11 @@ function toSqlParameter(value: unknown, index: number): SqlParameter {
 
 function toSqlObject(value: unknown, index: number): SqlParameter {
   if (value instanceof InvalidValue) throw invalid(index, value.reason);
-  if (value instanceof Uint8Array) return Buffer.from(value);
-  if (value instanceof ArrayBuffer) return Buffer.from(copyParameter(value));
+  if (Buffer.isBuffer(value)) return value;
+  if (value instanceof Uint8Array) {
+    return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  }
+  if (value instanceof ArrayBuffer) return Buffer.from(value);
   if (value instanceof Date) {
     if (Number.isNaN(value.getTime())) throw invalid(index, 'it is an invalid date');
     return formatUtc(value);

@@ -11,7 +11,7 @@ import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlExecutor, SqlResult, SqlRow } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
-import { copyParameter } from '../values.js';
+import { copyParameters } from '../values.js';
 import { errorAfterWrite } from './compat/autocommit.js';
 import { cacheable } from './compat/bigint-json.js';
 import { hasGeneralSubscriber } from './compat/listeners.js';
@@ -27,7 +27,7 @@ import { lockOptimisticCaller, outlivedTransaction } from './transaction-scope.j
 import { TracedEngine } from './traced-engine.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
-import { convertRows, parameterizedSql } from './compat/display-sql.js';
+import { convertRows, copyValues, parameterizedSql } from './compat/display-sql.js';
 import { truncate } from './ported/clear-table.js';
 import { dependsOnSchema, portedQuery } from './ported/sent-query.js';
 import { DEFINITIONS, type Definitions } from './ported/stored-calls.js';
@@ -56,6 +56,9 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   /** Whether the runner is released after one statement, so that any state left on its connection would be lost. */
   isSingleUse = false;
 
+  /** Defined on the runner of an optimistic transaction. */
+  takeLock?(): Promise<unknown> | undefined;
+
   override query(
     sql: string,
     parameters: unknown[] | ObjectLiteral | undefined,
@@ -83,7 +86,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     void this.driver.engine;
     // Copy the parameters of plain SQL, because the statement can wait for subscribers or for a lock.
     const isPlain = parameterizedSql(sql, parameters).values === parameters;
-    const values: unknown[] = isPlain ? parameters.map(copyParameter) : parameters;
+    const values: unknown[] = isPlain ? copyParameters(parameters) : parameters;
     let isExecuted = false;
     try {
       const result = await runWithEvents(this, sql, values, async () => {
@@ -146,12 +149,14 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   override async stream(
     sql: string,
-    parameters: unknown[] = [],
+    given: unknown[] = [],
     onEnd?: () => unknown,
     onError?: (error: Error) => unknown,
   ): Promise<RowStream> {
     this.assertNotReleased();
-    const locking = lockOptimisticCaller(this);
+    const parameters = copyValues(sql, given);
+    // Take the lock before the stream exists, because an `error` event without a listener would end the process.
+    const locking = this.takeLock?.() ?? lockOptimisticCaller(this, true);
     if (locking) await locking;
     const executor = this.dedicated ?? new TracedEngine(this.driver.engine);
     const createdIn = this.levelOfRead();

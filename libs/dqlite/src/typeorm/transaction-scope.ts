@@ -61,15 +61,19 @@ export function outlivedTransaction(
  * An optimistic transaction cannot check the queries of a runner that has not joined it, such as that of
  * `readTransaction()`. If its callback uses one, it takes the write lock first, as `transaction()` would have.
  *
+ * @param always whether a runner that has joined needs the lock too
  * @returns undefined if there is nothing to wait for
  */
-export function lockOptimisticCaller(runner: ScopeRunner): Promise<unknown> | undefined {
+export function lockOptimisticCaller(
+  runner: ScopeRunner,
+  always = false,
+): Promise<unknown> | undefined {
   const scope = transactionScopes.find(
     (it, hasEnded) => !hasEnded && it.runner.takeLock !== undefined && writesTo(runner.driver, it),
   );
   if (scope?.level === undefined || scope.runner === runner) return undefined;
   const hasJoined = scope.level.connection === runner.currentLevel()?.connection;
-  return hasJoined ? undefined : scope.runner.takeLock?.();
+  return hasJoined && !always ? undefined : scope.runner.takeLock?.();
 }
 
 function ambientScope(driver: Driver): TransactionScope | undefined {

@@ -119,6 +119,13 @@ const SCENARIOS: Record<string, Scenario> = {
       parameters[3] = 2;
     };
   },
+  'the parameters of getQueryAndParameters()': (manager, add) => {
+    const time = new Date(1500);
+    const builder = update(manager).where('time < :time', { time });
+    const [sql, parameters] = builder.getQueryAndParameters();
+    add({ sql, parameters });
+    return () => [time.setTime(0), parameters.fill(null)];
+  },
   'a builder': (manager, add) => {
     const builder = update(manager).where('id = :id', { id: 1 });
     add(builder);
@@ -298,6 +305,11 @@ describe.each(ENGINES)('the values of a statement on $name', (engine) => {
     [
       'query() with a subscriber',
       (it) => (subscribe(source, { beforeQuery: () => undefined }), source.query(SQL, it)),
+    ],
+    ["the engine's run()", (it) => source.driver.engine.run(SQL, it)],
+    [
+      "the engine's batch()",
+      (parameters) => source.driver.engine.batch([{ sql: SQL, parameters }]),
     ],
   ])('are kept while %s waits for the write lock', async (_, write) => {
     const blocker = await source.driver.engine.acquire({ write: true });

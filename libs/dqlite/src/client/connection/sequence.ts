@@ -1,6 +1,6 @@
 /** A sequence: statements that run atomically, such as a write and a read of its row, or those of `batch()`. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import type { SqlParameter, SqlValue } from '../../values.js';
+import { copyParameters, type SqlParameter, type SqlValue } from '../../values.js';
 import { classify, type Statement } from '../sql/statement.js';
 import type { QueryResult } from './exchanges.js';
 import type { ExecResult } from './statement-runner.js';
@@ -66,7 +66,7 @@ function sequenceOf(first: SqlStatement, following: readonly SqlStatement[]): Se
 }
 
 function stepOf({ sql, parameters }: SqlStatement): Step {
-  return { statement: classify(sql), parameters };
+  return { statement: classify(sql), parameters: copyParameters(parameters) };
 }
 
 /**
@@ -82,7 +82,8 @@ export function batchOf(
     return sequenceOf(write, statements.slice(1));
   let index = -1 - statements.filter(({ expectRows }) => expectRows).length;
   const [first, ...others] = statements.map((entry): Step => {
-    const { parameters, expectAffected, expectRows } = entry;
+    const { expectAffected, expectRows } = entry;
+    const parameters = copyParameters(entry.parameters);
     if (entry.isContinuation !== true) index += 1;
     try {
       const statement = classifyBatched(entry.sql);

@@ -15,7 +15,7 @@ import { Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
 import type { Statement } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
-import type { SqlParameter } from '../../values.js';
+import { copyParameters, type SqlParameter } from '../../values.js';
 import type {
   SqlBatchOptions,
   SqlCallOptions,
@@ -79,9 +79,10 @@ export class SqliteConnection implements SqlConnection {
 
   async run(
     sql: string,
-    parameters: readonly SqlParameter[] = [],
+    given: readonly SqlParameter[] = [],
     options: SqlCallOptions = {},
   ): Promise<SqlResult> {
+    const parameters = copyParameters(given);
     checkRunOptions(options);
     const statement = new BoundStatement(sql, parameters);
     const { kind, beginMode } = statement.parsed;

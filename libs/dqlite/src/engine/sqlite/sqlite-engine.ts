@@ -11,7 +11,7 @@ import { classify } from '../../client/sql/statement.js';
 import type { WriteLoad, Writer } from '../../client/write-load.js';
 import { DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
-import type { SqlParameter } from '../../values.js';
+import { copyParameters, type SqlParameter } from '../../values.js';
 import type {
   SqlAcquireOptions,
   SqlBatchOptions,
@@ -117,9 +117,10 @@ export class SqliteEngine implements SqlEngine {
 
   async run(
     sql: string,
-    parameters: readonly SqlParameter[] = [],
+    given: readonly SqlParameter[] = [],
     options: SqlCallOptions = {},
   ): Promise<SqlResult> {
+    const parameters = copyParameters(given);
     const { writes } = classify(sql);
     return this.withConnection(writes, options, (it) => it.run(sql, parameters, options));
   }
@@ -129,7 +130,8 @@ export class SqliteEngine implements SqlEngine {
     options: SqlBatchOptions = {},
   ): Promise<readonly SqlResult[]> {
     const writes = statements.some(({ sql }) => classify(sql).writes);
-    return this.withConnection(writes, options, (it) => it.batch(statements, options));
+    const copies = statements.map((it) => ({ ...it, parameters: copyParameters(it.parameters) }));
+    return this.withConnection(writes, options, (it) => it.batch(copies, options));
   }
 
   async *stream(

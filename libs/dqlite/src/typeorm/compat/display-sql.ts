@@ -3,6 +3,7 @@
  * into the SQL. The parameterized form is what is sent. It is the same for all values, so it is prepared only once.
  */
 import type { ObjectLiteral } from 'typeorm';
+import { copyParameter, copyParameters } from '../../values.js';
 import { formatUtc } from '../parameters.js';
 import type { NamedStatement, RowConversion } from '../ported/ported-statements.js';
 import { sqlCache } from '../ported/sql-cache.js';
@@ -72,11 +73,11 @@ export function displaySql(
   return [display, values];
 }
 
-/** The parameterized form of a statement. */
+/** The parameterized form of a statement, with the values that its dates and byte arrays have now. */
 export function withPlaceholders({ sql, parameters, convertRow, original }: NamedStatement): Query {
   const values: unknown[] = [];
   const text = replaceNames(sql, parameters, (value) => {
-    values.push(value);
+    values.push(copyParameter(value));
     return '?';
   });
   return { sql: text, values, convertRow, original };
@@ -93,6 +94,15 @@ export function parameterizedSql(sql: string, values: readonly unknown[]): Query
     known.display.values.length === values.length &&
     known.display.values.every((value, index) => Object.is(value, values[index]));
   return isSame ? known.parameterized : { sql, values };
+}
+
+/** Copies the parameters of a statement that may have to wait. The copy has the same parameterized form. */
+export function copyValues(sql: string, values: readonly unknown[]): unknown[] {
+  const parameterized = parameterizedSql(sql, values);
+  if (parameterized.values === values) return copyParameters(values);
+  const copy = [...values];
+  queries.set(copy, { display: { sql, values: [...values] }, parameterized });
+  return copy;
 }
 
 /**
