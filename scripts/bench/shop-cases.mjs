@@ -87,7 +87,7 @@ async function measureRows({ network, clients, own, baseline }, options) {
     }
     results.push(...(await measureInRounds(cases, { workers, rounds, log })));
   }
-  for (const shop of [own, baseline]) await shop?.setConsistency?.('leader');
+  for (const shop of [own, baseline]) await shop?.setConsistency?.();
   for (const shop of shops) log(await shop.verify());
   return results;
 }

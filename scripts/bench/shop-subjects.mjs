@@ -65,7 +65,7 @@ export async function startClusterShop(
     await Promise.all(children.map(({ started }) => started));
     await formCluster(members);
     const pids = children.map(({ pid }) => pid);
-    const setConsistency = (level = 'leader') =>
+    const setConsistency = (level) =>
       Promise.all(children.map(({ call }) => call('setConsistency', level)));
     const localReads = () => countLocalReads(children);
     return {
