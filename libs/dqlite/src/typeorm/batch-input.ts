@@ -2,6 +2,7 @@
 import { type Driver, InstanceChecker, QueryFailedError, TypeORMError } from 'typeorm';
 import { atStatement, classifyBatched } from '../client/connection/sequence.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
+import { merged } from '../merged.js';
 import {
   type Builder,
   checkBatchable,
@@ -44,7 +45,7 @@ export function withRows(
 ): BatchInput {
   const { source, writes } = input;
   if (!writes || !isBuilder(source)) return input;
-  return { ...input, rows: new SavedRows(source, pending, isOwnMoment) };
+  return merged(input, { rows: new SavedRows(source, pending, isOwnMoment) });
 }
 
 /** @param level the transaction in which the statement will run */

@@ -48,8 +48,7 @@ export function deepCopyOf(builder: Builder): Builder {
   const copy = copyOf(builder);
   const { expressionMap: map } = copy;
   const { parameters, insertColumns, returning, onUpdate, orderBys, insertFromSelect } = map;
-  Object.assign(map, {
-    ...copyData({ parameters, insertColumns, returning, onUpdate, orderBys }),
+  Object.assign(map, copyData({ parameters, insertColumns, returning, onUpdate, orderBys }), {
     insertFromSelect: insertFromSelect && deepCopyOf(insertFromSelect),
     commonTableExpressions: map.commonTableExpressions.map(({ alias, options, queryBuilder }) => ({
       alias,

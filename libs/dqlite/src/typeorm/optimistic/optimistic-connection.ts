@@ -24,6 +24,7 @@ import type {
   TransactionMode,
 } from '../../engine/engine.js';
 import { databaseErrorOf, DqliteError, isDqliteError, toError } from '../../errors/index.js';
+import { merged } from '../../merged.js';
 import { performance } from '../../timers.js';
 import { copyParameter, type SqlParameter } from '../../values.js';
 import { transactionEnded } from '../transaction-level.js';
@@ -140,13 +141,17 @@ export class OptimisticConnection implements SqlConnection {
     const read = { sql, parameters: parameters.map(this.#keep) };
     const startedAt = performance.now();
     // The check has the consistency level of the transaction, so this read need not be linearizable.
-    const running = this.engine.run(sql, read.parameters, { ...options, consistency: 'leader' });
+    const running = this.engine.run(
+      sql,
+      read.parameters,
+      merged(options, { consistency: 'leader' }),
+    );
     this.#running.add(running);
     try {
       const result = await running;
       const expectRows = result.rows.map((row) => row.map(this.#keep));
       const reads = this.isAfterCallback ? this.#unawaitedReads : this.#reads;
-      reads.push({ ...read, expectRows });
+      reads.push(merged(read, { expectRows }));
       const isSlow = performance.now() - startedAt >= SLOW_MS;
       this.needsLock ||= isSlow || reads.length > MAX_READS || this.#bytes > MAX_BYTES;
       return result;
@@ -225,7 +230,7 @@ export class OptimisticConnection implements SqlConnection {
     const batch = [...reads, ...statements];
     try {
       const results =
-        batch.length === 0 ? [] : await executor.batch(batch, { ...options, asStored: true });
+        batch.length === 0 ? [] : await executor.batch(batch, merged(options, { asStored: true }));
       this.#isChecked = true;
       return results;
     } catch (error) {

@@ -2,7 +2,7 @@
  * The statements of `writes.add()`. They are sent before the next direct write of their transaction, or before its
  * commit. That rule is the same with and without the lock, so a callback behaves the same in every attempt.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncResource } from 'node:async_hooks';
 import { Deadline } from '../../client/deadline.js';
 import { DqliteError } from '../../errors/index.js';
 import { hasListeners, runEach } from '../batch.js';
@@ -23,7 +23,7 @@ export class QueuedWrites implements WriteQueue {
   #sent = 0;
   #isClosed = false;
   /** The callback's context, so that the signal or the deadline of one direct write does not apply to the statements. */
-  readonly #inCallback = AsyncLocalStorage.snapshot();
+  readonly #callback = new AsyncResource('MicroclusterQueuedWrites');
   /** Set until the statements that have been taken from the queue have run. It stays rejected after a failure. */
   #sending: Promise<unknown> | undefined;
 
@@ -56,7 +56,7 @@ export class QueuedWrites implements WriteQueue {
   send(isLast = false): Promise<unknown> | undefined {
     if (this.#inputs.length === 0) return this.#sending;
     const inputs = this.#inputs.splice(0);
-    const running = this.#inCallback(() => this.#run(inputs, this.#sent, isLast));
+    const running = this.#callback.runInAsyncScope(() => this.#run(inputs, this.#sent, isLast));
     const sending = Promise.all([this.#sending, running]);
     const forget = (): void => {
       if (this.#sending === sending) this.#sending = undefined;
