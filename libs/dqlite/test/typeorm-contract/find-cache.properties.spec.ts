@@ -222,12 +222,29 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
 
   it('does not depend on options that the caller changes later', async () => {
     const db = await library();
-    const options = { where: { id: 1 }, relations: { author: true } };
+    const options = { where: { id: 1 }, select: { id: true, price: true } };
     const builder = db.createQueryBuilder('Book', 'Book').setFindOptions(options);
-    options.relations.author = false;
+    options.select.price = false;
 
-    expect(await builder.addOrderBy('Book.id').getOne()).toHaveProperty('author');
-    expect(await db.manager.findOne('Book', options)).not.toHaveProperty('author');
+    expect(await builder.addOrderBy('Book.id').getOne()).toHaveProperty('price');
+    expect(await db.manager.findOne('Book', options)).not.toHaveProperty('price');
+  });
+
+  it('tells apart conditions that differ only in their joins', async () => {
+    const db = await library();
+    const code = new ApplicationCode();
+    db.logger.logQuery = (sql) => code.call(sql);
+
+    for (const where of [{}, { author: true }, { readers: true }])
+      await expectSame(db, code, () => db.manager.findBy('Book', where), where);
+  });
+
+  it('fails as TypeORM does for a value that refers to itself', async () => {
+    const db = await library();
+    const name: ObjectLiteral = {};
+    name.self = name;
+
+    await expectSame(db, new ApplicationCode(), () => db.manager.findBy(Author, { name }), name);
   });
 
   it('loads a lazy relation with the runner of its own find', async () => {

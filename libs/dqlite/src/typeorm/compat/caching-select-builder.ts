@@ -19,6 +19,7 @@ import {
   type DataSource,
   type EntityMetadata,
   type FindManyOptions,
+  FindOperator,
   type ObjectLiteral,
   type QueryRunner,
   type SelectQueryBuilder,
@@ -203,6 +204,7 @@ export class CachingSelectQueryBuilder<
     const canLock =
       queryRunner?.isTransactionActive && queryRunner.getReplicationMode() === 'master';
     if (shape.options.lock && !canLock) return undefined;
+    if (!Object.values(map.parameters).every(isPlainParameter)) return undefined;
 
     // A condition on a relation can add a join, or a clause of its own.
     const joins = this.joins
@@ -257,6 +259,15 @@ export class CachingSelectQueryBuilder<
   private applyUncached(options: FindManyOptions<Entity>): this {
     return super.setFindOptions(options);
   }
+}
+
+/** TypeORM's path also converts the parameters to JSON, which can fail for other objects. */
+function isPlainParameter(value: unknown): boolean {
+  if (Array.isArray(value)) return value.every((it) => !Array.isArray(it) && isPlainParameter(it));
+  // `And()` and `Or()` leave their operators as unused parameters.
+  const isKnown =
+    value instanceof Date || value instanceof Uint8Array || value instanceof FindOperator;
+  return typeof value !== 'object' || value === null || isKnown;
 }
 
 function cachesOf(dataSource: DataSource): Caches {
