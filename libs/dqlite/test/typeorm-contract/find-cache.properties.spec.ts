@@ -235,8 +235,10 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
     const code = new ApplicationCode();
     db.logger.logQuery = (sql) => code.call(sql);
 
-    for (const where of [{}, { author: true }, { readers: true }])
-      await expectSame(db, code, () => db.manager.findBy('Book', where), where);
+    for (const where of [{}, { author: true }, { readers: true }]) {
+      const outcome = await expectSame(db, code, () => db.manager.findBy('Book', where), where);
+      expect(outcome).toHaveProperty('result');
+    }
   });
 
   it('fails as TypeORM does for a value that refers to itself', async () => {
@@ -244,7 +246,10 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
     const name: ObjectLiteral = {};
     name.self = name;
 
-    await expectSame(db, new ApplicationCode(), () => db.manager.findBy(Author, { name }), name);
+    const find = () => db.manager.findBy(Author, { name });
+    expect(await expectSame(db, new ApplicationCode(), find, name)).toMatchObject({
+      name: 'TypeError',
+    });
   });
 
   it('loads a lazy relation with the runner of its own find', async () => {
