@@ -10,6 +10,7 @@ import { Controller, Get, Inject, Module, Param, Post } from '@nestjs/common';
 
 const stateDir = process.argv[process.argv.indexOf('--state-dir') + 1];
 let started = 0;
+const runners = [];
 
 class Shop {
   constructor(db) {
@@ -33,6 +34,15 @@ class Shop {
     return this.db.withOptions({ deadlineMs: 50 }, () => this.order(0));
   }
 
+  async hold() {
+    runners.push(this.db.createQueryRunner());
+    await runners.at(-1).connect();
+  }
+
+  async release() {
+    await Promise.all(runners.splice(0).map((runner) => runner.release()));
+  }
+
   search() {
     return [];
   }
@@ -54,6 +64,8 @@ const routes = {
   order: [Post('orders/:ms')],
   many: [Post('many/:count')],
   hurry: [Post('hurry')],
+  hold: [Get('hold')],
+  release: [Get('release')],
   search: [Post('search'), AllowedDuringOverload()],
   counts: [Get('counts')],
 };

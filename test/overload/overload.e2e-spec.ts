@@ -62,10 +62,28 @@ async function counts() {
   return { started: parsed.reduce((sum, it) => sum + it.started, 0), stored: parsed[0].stored };
 }
 
-async function overloadFindings() {
+async function overloadFindings(name = 'overload') {
   const { metadata } = await c1.request('GET', '/core/1.0/overview');
-  return metadata.problems.filter(({ check }) => check === 'overload');
+  return metadata.problems.filter(({ check }) => check === name);
 }
+
+it('reports an exhausted pool, while its member stays ready and serves statements', async () => {
+  const c2 = cluster.member(2);
+  const findings = () => overloadFindings('connections');
+  onTestFinished(async () => void (await send(c2, 'GET', '/release')));
+
+  for (let i = 0; i < 8; i++) await send(c2, 'GET', '/hold');
+
+  await expect
+    .poll(findings, SLOW)
+    .toMatchObject([{ severity: 'warning', problem: expect.stringMatching(/c2.*query runners/) }]);
+  const ready = await c2.request('GET', '/core/1.0/readyz');
+  expect(ready.status).toBe(200);
+  expect(JSON.stringify(ready)).toContain('the pool is exhausted');
+  expect((await send(c2, 'GET', '/counts')).status).toBe(200);
+  await send(c2, 'GET', '/release');
+  await expect.poll(findings, SLOW).toEqual([]);
+});
 
 it('rejects the excess before its handlers run, serves the rest, and says why', async () => {
   const [before, term] = [await counts(), raftTerm(c1.stateDir)];

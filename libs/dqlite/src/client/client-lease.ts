@@ -29,6 +29,7 @@ import { LeaseWriteLock } from './lease-write-lock.js';
 import { BorrowedReads, type BorrowedRead } from './local/borrowed-reads.js';
 import type { LocalPool } from './local/local-pool.js';
 import { localRead, type LocalRead } from './local/read-options.js';
+import type { ConnectionUse, UseOption } from './pool-slots.js';
 import { classify, type Statement } from './sql/statement.js';
 
 /** The lease's dependencies on its client. */
@@ -75,6 +76,7 @@ export class ClientLease {
   #localTransaction: symbol | undefined;
   #borrowed: BorrowedReads | undefined;
   readonly #isInternal: boolean;
+  readonly #use: ConnectionUse;
   #isTransactionReported = false;
 
   /** @internal Created by `DqliteClient.acquire`. */
@@ -82,12 +84,13 @@ export class ClientLease {
     host: LeaseHost,
     pooled: PooledConnection | undefined,
     holdsWriteLock: boolean,
-    isInternal = false,
+    { internal = false, use = 'lease' }: StatementOptions & UseOption = {},
     acquisition?: Deadline,
   ) {
     this.#host = host;
     this.#acquisition = acquisition;
-    this.#isInternal = isInternal;
+    this.#isInternal = internal;
+    this.#use = use;
     this.#pooled = pooled;
     this.#confirmation = new LeaseConfirmation(host.terms);
     this.#writeLock = new LeaseWriteLock(host.writers, holdsWriteLock, () => this.#isReleased);
@@ -332,7 +335,10 @@ export class ClientLease {
     const borrowed = (this.#borrowed ??= new BorrowedReads(this.#host.local));
     return borrowed.inOrder(deadline, async () => {
       // Read locally only in an independent lease, because an earlier statement may have written in the meantime.
-      const local = this.#isIndependent ? await borrowed.run(statement, read, send) : undefined;
+      const use = isStream ? 'stream' : 'statement';
+      const local = this.#isIndependent
+        ? await borrowed.run(statement, read, send, use)
+        : undefined;
       return local ?? run();
     });
   }
@@ -424,10 +430,14 @@ export class ClientLease {
     copyFor: LocalRead | undefined,
   ): Promise<PooledConnection> {
     try {
-      const copy = copyFor && (await this.#host.local.acquire(copyFor));
+      const copy = copyFor && (await this.#host.local.acquire(copyFor, this.#use));
       const pooled =
         copy ??
-        (await this.#host.pool.acquire(deadline, laneOf(this.#writeLock.isHeld, this.#isInternal)));
+        (await this.#host.pool.acquire(
+          deadline,
+          laneOf(this.#writeLock.isHeld, this.#isInternal),
+          this.#use,
+        ));
       if (!this.#isReleased) return pooled;
       pooled.release();
       throw new DqliteError('CLOSED', { what: 'The lease' });

@@ -233,7 +233,7 @@ describe('waiting', () => {
     const small = cluster.client({ poolSize: 1 });
     const reader = await small.acquire();
 
-    await expect(small.query('SELECT 1', [], { deadlineMs: 20 })).rejects.toMatchObject({
+    await expect(small.acquire({ deadlineMs: 20 })).rejects.toMatchObject({
       code: 'TIMEOUT',
       message: /free connection/,
     });

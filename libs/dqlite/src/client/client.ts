@@ -36,6 +36,7 @@ import { TermCheck } from './leader/term-check.js';
 import { LocalPool } from './local/local-pool.js';
 import { localRead } from './local/read-options.js';
 import type { Replica } from './local/replica.js';
+import { PoolSlots, type PoolExhaustion, type UseOption } from './pool-slots.js';
 import { PriorityLock } from './priority-lock.js';
 import { classify, classifyAll, type Statement } from './sql/statement.js';
 import type { WriteLoad } from './write-load.js';
@@ -63,6 +64,7 @@ export class DqliteClient {
   /** Undefined if the client shares its member's term check. */
   readonly #ownTerms: TermCheck | undefined;
   readonly #poolSize: number;
+  readonly #connectionsHeldBy: () => string[];
   readonly #host: LeaseHost;
   #closed: DqliteError | undefined;
 
@@ -121,6 +123,13 @@ export class DqliteClient {
       leaderChangedAt: search.changedAt,
       writers: () => this.pool.writers(),
     });
+    // Without a leader, statements fill the pool too, but the pool is not the cause.
+    this.#connectionsHeldBy = () =>
+      PoolSlots.exhaustedBy([
+        search.confirmedAt === -Infinity ? undefined : this.pool.slots,
+        this.#local.slots,
+        replica?.readers,
+      ]);
     this.#usesGroupCommit = options.groupCommit === true;
     this.#group = new GroupCommit({
       writers: this.#writers,
@@ -140,12 +149,13 @@ export class DqliteClient {
     };
   }
 
-  get stats(): ClientStats {
+  get stats(): ClientStats & PoolExhaustion {
     return {
       poolSize: this.#poolSize,
       idleConnections: this.pool.idle,
       usedConnections: this.pool.inUse,
-      waitingForConnection: this.pool.waiting,
+      waitingForConnection: this.pool.slots.waiting,
+      connectionsHeldBy: this.#connectionsHeldBy(),
       waitingWriters: this.#writers.waiting,
       ...this.#calls.counts,
       ...this.#local.counts,
@@ -247,7 +257,7 @@ export class DqliteClient {
     options?: StatementOptions,
   ): AsyncGenerator<QueryResult, void, undefined> {
     rejectTransactionControl(classify(sql));
-    const lease = await this.acquire(options);
+    const lease = await this.acquire({ ...options, use: 'stream' });
     try {
       yield* lease.streamParts(sql, parameters, options);
     } finally {
@@ -256,20 +266,20 @@ export class DqliteClient {
   }
 
   /** Leases a dedicated connection. The caller must release it. */
-  async acquire(options: AcquireOptions = {}): Promise<ClientLease> {
+  async acquire(options: AcquireOptions & UseOption = {}): Promise<ClientLease> {
     const deadline = this.#deadline(options);
     const write = options.write === true;
     if (!write && options.consistency === 'local') {
       // Acquire no connection yet, because the lease may never need the leader.
       this.#checkOpen();
-      return new ClientLease(this.#host, undefined, false, options.internal, deadline);
+      return new ClientLease(this.#host, undefined, false, options, deadline);
     }
     if (write) await this.#writers.acquire(deadline);
     try {
       const pooled = await this.#calls.attempts(deadline, options, () =>
-        this.pool.acquire(deadline, laneOf(write, options.internal)),
+        this.pool.acquire(deadline, laneOf(write, options.internal), options.use ?? 'lease'),
       );
-      return new ClientLease(this.#host, pooled, write, options.internal, deadline);
+      return new ClientLease(this.#host, pooled, write, options, deadline);
     } catch (error) {
       if (write) this.#writers.release();
       throw error;
@@ -394,6 +404,7 @@ export class DqliteClient {
     const lease = await this.acquire({
       ...options,
       write: statements.some(({ writes }) => writes),
+      use: 'statement',
     });
     try {
       let result: ExecResult = { lastInsertId: 0, rowsAffected: 0 };

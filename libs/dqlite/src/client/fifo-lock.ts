@@ -14,25 +14,27 @@ export interface Waiter {
 
 export class FifoLock {
   readonly #what: string;
-  readonly #slots: number;
+  /** The maximum number of concurrent holders. */
+  readonly size: number;
   #taken = 0;
   #holder: Deadline | undefined;
   #closed: DqliteError | undefined;
   readonly #waiters = new Set<Waiter>();
   readonly #watchdog = new Watchdog((now) => this.#expire(now));
 
-  /**
-   * @param what the subject of the error message for a timeout or an abort
-   * @param slots the maximum number of concurrent holders
-   */
-  constructor(what: string, slots = 1) {
+  /** @param what the subject of the error message for a timeout or an abort */
+  constructor(what: string, size = 1) {
     this.#what = what;
-    this.#slots = slots;
+    this.size = size;
   }
 
   /** The number of holders. */
   get taken(): number {
     return this.#taken;
+  }
+
+  get isFull(): boolean {
+    return this.#taken >= this.size;
   }
 
   /** The deadline of the call that has last acquired the lock, until the next release. Not set by {@link tryAcquire}. */
@@ -47,7 +49,7 @@ export class FifoLock {
 
   /** Acquires the lock if it is free. A free lock has no waiters, so this cannot overtake one. */
   tryAcquire(): boolean {
-    if (this.#taken >= this.#slots || this.#closed !== undefined) return false;
+    if (this.isFull || this.#closed !== undefined) return false;
     this.#taken++;
     return true;
   }

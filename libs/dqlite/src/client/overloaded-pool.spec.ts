@@ -14,13 +14,15 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 it('serves reads with priority while the others hold all connections', async () => {
   const client = cluster.client({ poolSize: 1 });
   const lease = await client.acquire();
-  const waiting = client.query('SELECT 1');
+  const waiting = client.acquire();
 
-  expect((await client.query('SELECT 2', [], { priority: true })).rows).toEqual([[2]]);
+  const urgent = await client.acquire({ priority: true });
+
+  expect((await urgent.query('SELECT 2')).rows).toEqual([[2]]);
   expect(client.stats.waitingForConnection).toBe(1);
 
-  await lease.release();
-  await waiting;
+  await Promise.all([lease.release(), urgent.release()]);
+  await (await waiting).release();
 });
 
 it('keeps a connection for writers while the reads cannot open new ones', async () => {

@@ -1,6 +1,7 @@
 /** The database interface that the data source uses. It is implemented on dqlite and on sqlite3. */
 import type { BatchMode } from '../client/connection/sequence.js';
 import type { ClientStats, Consistency, SqlBatchStatement } from '../client/index.js';
+import type { PoolExhaustion, UseOption } from '../client/pool-slots.js';
 import type { SqlParameter, SqlValue } from '../values.js';
 
 /** Options for one call. The engine supplies the default timeout. */
@@ -57,7 +58,7 @@ export interface SqlCallOptions {
 
 export interface SqlBatchOptions extends SqlCallOptions, BatchMode {}
 
-export interface SqlAcquireOptions extends SqlCallOptions {
+export interface SqlAcquireOptions extends SqlCallOptions, UseOption {
   /** Also acquire the write lock, and hold it until the connection is released. */
   readonly write?: boolean;
 }
@@ -132,7 +133,7 @@ export interface SqlConnection extends SqlExecutor {
 }
 
 /** The current state of an engine's pool and queues, and its counters since it was created. */
-export type SqlEngineStats = ClientStats;
+export type SqlEngineStats = ClientStats & PoolExhaustion;
 
 /**
  * A database with a connection pool. A statement run on the engine itself uses any connection and has its own

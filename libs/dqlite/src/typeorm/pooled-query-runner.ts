@@ -320,7 +320,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       }
     }
     const connection =
-      this.dedicated ?? (await new TracedEngine(this.driver.engine).acquire(options));
+      this.dedicated ??
+      (await new TracedEngine(this.driver.engine).acquire({ ...options, use: 'statement' }));
     try {
       // Refresh the connection's cached schema with a read first, because SQLite runs such a statement against that cache.
       await connection.run(REFRESH_SCHEMA, [], options);

@@ -63,11 +63,11 @@ describe.each(ENGINES)('limits on $name', (engine) => {
   it('serves internal calls while the application holds every connection', async () => {
     const runners = [dataSource.createQueryRunner(), dataSource.createQueryRunner()];
     for (const runner of runners) await runner.connect();
-    const count = () => dataSource.getRepository(Item).count();
+    const count = () => dataSource.readTransaction((manager) => manager.count(Item));
 
-    await expect(dataSource.withOptions({ deadlineMs: 50 }, count)).rejects.toMatchObject({
-      driverError: { code: 'TIMEOUT' },
-    });
+    await expect(dataSource.withOptions({ deadlineMs: 50 }, count)).rejects.toThrow(
+      'free connection',
+    );
     expect(await dataSource.withOptions({ internal: true }, count)).toBe(0);
     for (const runner of runners) await runner.release();
   });
@@ -118,8 +118,10 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     const runners = [dataSource.createQueryRunner(), dataSource.createQueryRunner()];
     await Promise.all(runners.map((runner) => runner.connect()));
     await Promise.all(runners.map((runner) => runner.query('SELECT 1')));
-    const waiting = dataSource.withOptions({ deadlineMs: 50 }, () => dataSource.query('SELECT 1'));
-    await expect(waiting).rejects.toMatchObject({ driverError: { code: 'TIMEOUT' } });
+    const waiting = dataSource.withOptions({ deadlineMs: 50 }, () =>
+      dataSource.createQueryRunner().connect(),
+    );
+    await expect(waiting).rejects.toMatchObject({ code: 'TIMEOUT' });
     // Writers have a dedicated connection, so a full pool does not block them.
     await dataSource.getRepository(Item).insert({ name: 'a' });
     await runners[0]?.startTransaction();

@@ -378,9 +378,9 @@ export interface DynamicSettings {
    */
   readonly minimumFreeBytes?: number;
   /**
-   * How many database connections the application can use concurrently, a whole number from 1 to 64. Each query, stream
-   * and read transaction holds one. The writer and the daemon have separate connections. Default 8, or 4 on the
-   * embedded engine.
+   * How many statements the application can run concurrently, a whole number from 1 to 64. The same limit applies
+   * separately to streams, and to read transactions and query runners. Each holds one database connection. The writer
+   * and the daemon have separate connections. Default 8, or 4 on the embedded engine.
    */
   readonly poolSize?: number;
   /** Takes [scheduled backups](#backups). Default: none, unless the environment names a destination. */

@@ -6,6 +6,7 @@ import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
 import { FifoLock } from '../fifo-lock.js';
+import { PoolSlots, takeAll, type ConnectionUse } from '../pool-slots.js';
 import type { Writer } from '../write-load.js';
 import { ConnectionWaiters } from './connection-waiters.js';
 import type { LeaderConnector } from './leader-connector.js';
@@ -19,11 +20,6 @@ import { SnapshotWatch, type SnapshotWatchOptions } from './snapshot-watch.js';
  * writers; a higher value causes more unknown outcomes when a leader dies.
  */
 const IDLE_CHECK_MS = 100;
-
-const WAITING_FOR_CONNECTION = 'Waiting for a free connection to the database';
-
-/** Connections reserved for internal calls, so that an application cannot starve the daemon. */
-export const INTERNAL_CONNECTIONS = 2;
 
 /**
  * While reads wait for the pool, they leave this many idle connections to writers and to calls with priority. A read that
@@ -72,7 +68,7 @@ export interface LeaderPoolOptions {
   /** The search that `connector` uses. */
   readonly search: LeaderSearch;
   readonly database: string;
-  /** Maximum number of connections in use, without the holder of the write lock and shared transactions. */
+  /** Maximum number of connections for each use, without the holder of the write lock and shared transactions. */
   readonly size: number;
   /** How many milliseconds the leader may be silent before the pool checks for a new leader. Default 1000. */
   readonly silenceMs?: number | undefined;
@@ -88,15 +84,8 @@ export interface LeaderPoolOptions {
 export class LeaderPool {
   readonly #connector: LeaderConnector;
   readonly #database: string;
-  readonly #size: number;
   readonly #clientId = BigInt(randomInt(1, 2 ** 48 - 1));
-  readonly #slots: FifoLock;
-  /** Calls with priority have their own slots, because each of the others may be taken by a long read. */
-  readonly #prioritySlots: FifoLock;
-  readonly #internalSlots = new FifoLock(
-    'Waiting for an internal connection to the database',
-    INTERNAL_CONNECTIONS,
-  );
+  readonly slots: PoolSlots;
   readonly #sharingSlots = new FifoLock('Waiting for shared commits', SHARING_CONNECTIONS);
   /** A stack: the most recently used connection has its statements prepared and its buffers warm. */
   readonly #idle: DqliteConnection[] = [];
@@ -131,9 +120,7 @@ export class LeaderPool {
   }: LeaderPoolOptions) {
     this.#connector = connector;
     this.#database = database;
-    this.#size = size;
-    this.#slots = new FifoLock(WAITING_FOR_CONNECTION, size);
-    this.#prioritySlots = new FifoLock(WAITING_FOR_CONNECTION, size);
+    this.slots = new PoolSlots(size);
     this.#onConnected = onConnected;
     this.#onWritten = onWritten;
     this.#onAbandoned = onAbandoned;
@@ -165,10 +152,6 @@ export class LeaderPool {
     return Math.max(0, ...[...this.#inUse.values()].map(({ since }) => now - since));
   }
 
-  get waiting(): number {
-    return this.#slots.waiting;
-  }
-
   writers(): Writer[] {
     return [...this.#inUse].flatMap(([{ writeLock }, { call }]) => {
       const { label, hasPriority, startedAt: calledAt } = call;
@@ -178,8 +161,12 @@ export class LeaderPool {
   }
 
   /** An idle connection, or a new one to the leader. */
-  acquire(deadline: Deadline, lane: Lane): Promise<PooledConnection> {
-    return new Promise((resolve, reject) => this.request(deadline, lane, resolve, reject));
+  acquire(
+    deadline: Deadline,
+    lane: Lane,
+    use: ConnectionUse = 'statement',
+  ): Promise<PooledConnection> {
+    return new Promise((resolve, reject) => this.request(deadline, lane, resolve, reject, use));
   }
 
   /** Like {@link acquire}, but calls `onAcquired` synchronously if a connection is idle or when one is returned. */
@@ -188,12 +175,14 @@ export class LeaderPool {
     lane: Lane,
     onAcquired: (connection: PooledConnection) => void,
     rejected: (error: unknown) => void,
+    use: ConnectionUse = 'statement',
   ): void {
     if (this.#closed !== undefined) return rejected(this.#closed);
+    const slots = this.slots.of(use, deadline, lane === 'internal');
     const mayTakeIdle = (): boolean =>
       lane !== 'shared' ||
       deadline.hasPriority ||
-      this.#slots.waiting === 0 ||
+      slots.waiting === 0 ||
       this.#idle.length > RESERVED_IDLE;
     const proceed = (slot: FifoLock | undefined): void => {
       const idle = mayTakeIdle() ? this.#takeIdle() : undefined;
@@ -204,7 +193,7 @@ export class LeaderPool {
           if (isAlive) return onAcquired(pooled);
           idle.close();
           pooled.release();
-          return this.request(deadline, lane, onAcquired, rejected);
+          return this.request(deadline, lane, onAcquired, rejected, use);
         });
       }
       this.#waiters.add({
@@ -218,8 +207,6 @@ export class LeaderPool {
         retry: () => proceed(slot),
       });
     };
-    const shared = deadline.hasPriority ? this.#prioritySlots : this.#slots;
-    const slots = lane === 'internal' ? this.#internalSlots : shared;
     if (lane === 'writer') proceed(slots.tryAcquire() ? slots : undefined);
     else slots.request(deadline, () => proceed(slots), rejected);
   }
@@ -229,25 +216,8 @@ export class LeaderPool {
    *
    * @throws DqliteError `TIMEOUT` or `ABORTED`; nothing stays blocked in that case
    */
-  async reserve(deadline: Deadline): Promise<() => void> {
-    const taken: FifoLock[] = [];
-    const release = (): void => {
-      for (const slot of taken.splice(0)) slot.release();
-    };
-    const take = async (slot: FifoLock): Promise<void> => {
-      await slot.acquire(deadline);
-      taken.push(slot);
-    };
-    const slots = await Promise.allSettled([
-      ...Array.from({ length: this.#size }, () => take(this.#slots)),
-      ...Array.from({ length: this.#size }, () => take(this.#prioritySlots)),
-      ...Array.from({ length: INTERNAL_CONNECTIONS }, () => take(this.#internalSlots)),
-      ...Array.from({ length: SHARING_CONNECTIONS }, () => take(this.#sharingSlots)),
-    ]);
-    const rejected = slots.find((slot) => slot.status === 'rejected');
-    if (rejected === undefined) return release;
-    release();
-    throw rejected.reason;
+  reserve(deadline: Deadline): Promise<() => void> {
+    return takeAll([...this.slots.all, this.#sharingSlots], deadline);
   }
 
   /** Closes the idle connections to a node that is no longer the leader. */
@@ -259,9 +229,7 @@ export class LeaderPool {
   /** Closes the unused connections. Those in use are closed when they are returned, or at the end of {@link drain}. */
   close(error: DqliteError): void {
     this.#closed = error;
-    this.#slots.close(error);
-    this.#prioritySlots.close(error);
-    this.#internalSlots.close(error);
+    this.slots.close(error);
     this.#sharingSlots.close(error);
     this.#waiters.close();
     this.#snapshots.close();

@@ -6,6 +6,7 @@ import type { Deadline } from '../deadline.js';
 import { FifoLock } from '../fifo-lock.js';
 import { classifyLostRead } from '../leader/lost-reads.js';
 import { isRetryable } from '../leader/retry.js';
+import type { ConnectionUse } from '../pool-slots.js';
 import type { Statement } from '../sql/statement.js';
 import type { LocalPool } from './local-pool.js';
 import type { LocalRead } from './read-options.js';
@@ -42,8 +43,9 @@ export class BorrowedReads {
     statement: Statement,
     read: LocalRead,
     send: (session: SqlSession) => Promise<T>,
+    use: ConnectionUse,
   ): Promise<BorrowedRead<T> | undefined> {
-    const pooled = await this.#pool.acquire(read);
+    const pooled = await this.#pool.acquire(read, use);
     if (pooled === undefined) return undefined;
     const { connection } = pooled;
     const release = (): void => {
@@ -62,7 +64,7 @@ export class BorrowedReads {
       const error = classifyLostRead(cause, attempt);
       if (!isRetryable(error)) throw error;
       // The pool limits the attempts.
-      return this.run(statement, read, send);
+      return this.run(statement, read, send, use);
     }
   }
 

@@ -4,11 +4,11 @@ import { performance } from '../../timers.js';
 import type { Position } from '../../wire/index.js';
 import { DqliteConnection, type ConnectOptions } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
-import { FifoLock } from '../fifo-lock.js';
 import type { PooledConnection } from '../leader/leader-pool.js';
+import { PoolSlots, takeAll, type ConnectionUse } from '../pool-slots.js';
 import { POLL_TIMEOUT_MS } from './position-poll.js';
 import type { LocalRead } from './read-options.js';
-import { WAITING_FOR_CONNECTION, type Replica } from './replica.js';
+import type { Replica } from './replica.js';
 
 /** A second attempt survives a closed connection without a quorum. A third would repeat the same long read again. */
 const MAX_ATTEMPTS = 2;
@@ -33,7 +33,7 @@ export class LocalPool {
   /** `ClientStats` describes them. */
   readonly counts = { localReads: 0, localReadFallbacks: 0 };
   readonly #options: LocalPoolOptions;
-  readonly #slots: FifoLock;
+  readonly slots: PoolSlots;
   readonly #idle: DqliteConnection[] = [];
   readonly #open = new Set<DqliteConnection>();
   /** One for each connection in use. A closed client must not keep the member's slots. */
@@ -44,7 +44,7 @@ export class LocalPool {
 
   constructor(options: LocalPoolOptions) {
     this.#options = options;
-    this.#slots = new FifoLock(WAITING_FOR_CONNECTION, options.size);
+    this.slots = new PoolSlots(options.size);
     this.#unsubscribe = options.replica?.onSilence(() => {
       for (const connection of this.#open) {
         if (connection.isAwaitingResponse) connection.abandon(new Error('it did not respond'));
@@ -53,20 +53,25 @@ export class LocalPool {
   }
 
   /** A connection whose copy is recent enough for `read`; undefined if the read must go to the leader. */
-  async acquire(read: LocalRead): Promise<PooledConnection | undefined> {
+  async acquire(
+    read: LocalRead,
+    use: ConnectionUse = 'statement',
+  ): Promise<PooledConnection | undefined> {
     if (this.#closed !== undefined) throw this.#closed;
     const { replica } = this.#options;
     if (replica?.isSpare === true) await replica.checkPromotion(read);
     const needed = replica?.positionFor(read) ?? (await replica?.confirmFor(read));
     // A read with priority goes to the leader instead of waiting behind other local reads.
-    const wouldWait = read.deadline.hasPriority && this.#slots.waiting > 0;
+    const wouldWait =
+      read.deadline.hasPriority &&
+      (this.slots.of(use).isFull || replica?.readers.of(use).isFull === true);
     if (
       replica?.hasCopy === true &&
       needed !== undefined &&
       read.attempts < MAX_ATTEMPTS &&
       !wouldWait
     ) {
-      const freeSlots = await this.#takeSlots(replica, read.deadline);
+      const freeSlots = await this.#takeSlots(replica, use, read.deadline);
       const connection = await this.#connectionAt(replica, needed, read.deadline);
       if (connection instanceof DqliteConnection) {
         read.attempts++;
@@ -76,7 +81,7 @@ export class LocalPool {
       // A read that goes to the leader waits there until its deadline, even if the node returns at once.
       if (connection === 'unreachable' && (await replica.isLeaderless(read))) {
         await read.deadline.pause(RECONNECT_MS, WHAT);
-        return this.acquire(read);
+        return this.acquire(read, use);
       }
     }
     read.deadline.check(WHAT);
@@ -101,26 +106,25 @@ export class LocalPool {
     if (this.#closed !== undefined) return;
     this.#closed = reason;
     this.#unsubscribe?.();
-    await Promise.allSettled(
-      Array.from({ length: this.#options.size }, () => this.#slots.acquire(grace)),
-    );
-    this.#slots.close(reason);
+    await takeAll(this.slots.all, grace).catch(() => undefined);
+    this.slots.close(reason);
     for (const connection of this.#open) connection.close();
     for (const release of this.#releases) release();
   }
 
   /** Takes a slot of this client and one of the member. Returns a function that frees both. */
-  async #takeSlots({ readers }: Replica, deadline: Deadline): Promise<() => void> {
-    if (!this.#slots.tryAcquire()) await this.#slots.acquire(deadline);
+  async #takeSlots(replica: Replica, use: ConnectionUse, deadline: Deadline): Promise<() => void> {
+    const [own, readers] = [this.slots.of(use), replica.readers.of(use)];
+    if (!own.tryAcquire()) await own.acquire(deadline);
     try {
       if (!readers.tryAcquire()) await readers.acquire(deadline);
     } catch (error) {
-      this.#slots.release();
+      own.release();
       throw error;
     }
     return () => {
       readers.release();
-      this.#slots.release();
+      own.release();
     };
   }
 

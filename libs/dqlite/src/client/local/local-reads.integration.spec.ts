@@ -227,6 +227,31 @@ describe('local reads', () => {
     for (const reader of readers) expect(await valueOf(reader)).toBe(5);
   });
 
+  it('continue beside paused streams and open transactions, which occupy no thread', async () => {
+    const { members, clients } = await start(1);
+    const client = members[0].app.client('test', { poolSize: 64 });
+    const short = { deadlineMs: 10_000 };
+    const pause = async (options: StatementOptions): Promise<void> => {
+      const rows = client.stream(`${ENDLESS} SELECT hex(zeroblob(500)) FROM n`, [], options);
+      onTestFinished(() => rows.return().then(() => undefined));
+      await rows.next();
+    };
+    const begin = async (): Promise<void> => {
+      const lease = await client.acquire(LOCAL);
+      onTestFinished(() => lease.release());
+      await lease.begin('deferred', LOCAL);
+    };
+    // The member's limit for local reads, and more streams on the leader than it has threads.
+    await Promise.all(Array.from({ length: 16 }, () => Promise.all([pause(LOCAL), begin()])));
+    await Promise.all(Array.from({ length: 41 }, () => pause({})));
+
+    await clients[0].exec(INCREMENT, [], short);
+
+    expect(await valueOf(client, short)).toBe(1);
+    expect((await client.query(READ, [], short)).rows).toEqual([[1]]);
+    expect(client.stats).toMatchObject({ localReads: 33, localReadFallbacks: 0 });
+  });
+
   it('return their connections after an error, a timeout and an abandoned stream', async () => {
     const [client] = (await start(1)).clients;
 

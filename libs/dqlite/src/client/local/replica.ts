@@ -5,7 +5,7 @@ import { performance } from '../../timers.js';
 import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';
 import type { Position } from '../../wire/index.js';
-import { FifoLock } from '../fifo-lock.js';
+import { PoolSlots } from '../pool-slots.js';
 import { votersOf } from '../leader/poll-schedule.js';
 import { confirmedLeader, PositionPoll, type NodeReport } from './position-poll.js';
 import type { LocalRead } from './read-options.js';
@@ -17,11 +17,8 @@ export const REFRESH_INTERVAL_MS = 1000;
 /** How long a spare keeps its unused connections to the voters. */
 const KEEP_CONNECTIONS_MS = 30_000;
 
-/** Half of the database process's worker threads. Raft needs the others for its disk. */
+/** The limit of each use, so that one member's statements occupy at most half of the threads for reads. */
 const MAX_READERS = 16;
-
-export const WAITING_FOR_CONNECTION =
-  'Waiting for a free connection to the local copy of the database';
 
 export interface ReplicaOptions {
   /** The address of the member's own node. */
@@ -33,7 +30,7 @@ export interface ReplicaOptions {
 export class Replica {
   readonly address: string;
   /** Each local connection that is in use holds a slot, whichever client it belongs to. */
-  readonly readers = new FifoLock(WAITING_FOR_CONNECTION, MAX_READERS);
+  readonly readers = new PoolSlots(MAX_READERS, "the member's copy");
   readonly #servers: ReplicaOptions['servers'];
   readonly #poll: PositionPoll;
   readonly #requirements = new ReadRequirements();

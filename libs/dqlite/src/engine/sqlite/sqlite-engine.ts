@@ -3,9 +3,8 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DEFAULT_DEADLINE_MS, Deadline } from '../../client/deadline.js';
-import { FifoLock } from '../../client/fifo-lock.js';
 import type { SqlBatchStatement } from '../../client/index.js';
-import { INTERNAL_CONNECTIONS } from '../../client/leader/leader-pool.js';
+import { PoolSlots } from '../../client/pool-slots.js';
 import { NO_BACKLOG, PriorityLock } from '../../client/priority-lock.js';
 import { classify } from '../../client/sql/statement.js';
 import type { WriteLoad, Writer } from '../../client/write-load.js';
@@ -31,23 +30,18 @@ export interface SqliteEngineOptions {
    * is deleted on close.
    */
   readonly file: string;
-  /** Number of connections for reads and leases. Writers use one additional connection. Default 4. */
+  /** Maximum number of concurrent reads, of streams, and of leases. Writers use one additional connection. Default 4. */
   readonly poolSize?: number;
   /** Default timeout of a call, in milliseconds. Default 20,000. */
   readonly deadlineMs?: number;
 }
-
-const WAITING_FOR_CONNECTION = 'Waiting for a database connection';
 
 /** The state of an open database. */
 interface OpenDatabase {
   readonly binding: Sqlite3Binding;
   readonly file: string;
   readonly temporary: string | undefined;
-  readonly slots: FifoLock;
-  readonly prioritySlots: FifoLock;
-  /** Reserved for calls that are `internal`. */
-  readonly internalSlots: FifoLock;
+  readonly slots: PoolSlots;
   readonly writeLock: PriorityLock;
   /** All connections that are not closed yet. */
   readonly handles: Set<SqliteHandle>;
@@ -98,6 +92,7 @@ export class SqliteEngine implements SqlEngine {
       idleConnections: database?.idle.length ?? 0,
       usedConnections: database?.inUse.size ?? 0,
       waitingForConnection: database?.slots.waiting ?? 0,
+      connectionsHeldBy: PoolSlots.exhaustedBy([database?.slots]),
       waitingWriters: database?.writeLock.waiting ?? 0,
       retries: 0,
       busy: 0,
@@ -139,7 +134,7 @@ export class SqliteEngine implements SqlEngine {
     parameters: readonly SqlParameter[] = [],
     options: SqlCallOptions = {},
   ): AsyncGenerator<SqlRow, void, undefined> {
-    const connection = await this.acquire(options);
+    const connection = await this.acquire({ ...options, use: 'stream' });
     try {
       yield* connection.stream(sql, parameters, options);
     } finally {
@@ -151,10 +146,10 @@ export class SqliteEngine implements SqlEngine {
     const database = this.opened();
     const { writeLock } = database;
     const isWriter = Boolean(options.write);
-    const shared = options.priority ? database.prioritySlots : database.slots;
-    const slots = options.internal ? database.internalSlots : shared;
-    const lock = isWriter ? writeLock : slots;
     const acquisition = new Deadline(options, this.deadlineMs);
+    const lock = isWriter
+      ? writeLock
+      : database.slots.of(options.use ?? 'lease', acquisition, options.internal);
     await lock.acquire(acquisition);
     const acquiredAt = performance.now();
     try {
@@ -191,8 +186,6 @@ export class SqliteEngine implements SqlEngine {
     database.isClosed = true;
     const closed = new DqliteError('CLOSED', { what: 'The database' });
     database.slots.close(closed);
-    database.prioritySlots.close(closed);
-    database.internalSlots.close(closed);
     database.writeLock.close(closed);
     await Promise.all([...database.inUse].map((handle) => handle.abort()));
     // Connections that are still opening see `isClosed` and close themselves.
@@ -206,7 +199,7 @@ export class SqliteEngine implements SqlEngine {
     options: SqlCallOptions,
     use: (connection: SqliteConnection) => Promise<T>,
   ): Promise<T> {
-    const connection = await this.acquire({ ...options, write });
+    const connection = await this.acquire({ ...options, write, use: 'statement' });
     try {
       return await use(connection);
     } finally {
@@ -241,12 +234,7 @@ export class SqliteEngine implements SqlEngine {
       binding,
       file,
       temporary,
-      slots: new FifoLock(WAITING_FOR_CONNECTION, this.poolSize),
-      prioritySlots: new FifoLock(WAITING_FOR_CONNECTION, this.poolSize),
-      internalSlots: new FifoLock(
-        'Waiting for an internal database connection',
-        INTERNAL_CONNECTIONS,
-      ),
+      slots: new PoolSlots(this.poolSize),
       writeLock: new PriorityLock('Waiting for other writers'),
       handles: new Set(),
       idle: [],

@@ -41,3 +41,17 @@ it('counts the rejections, and does not suggest the option that causes them', ()
   expect(problem).toMatch(/; 80 requests were rejected in the last 20 s$/);
   expect(repair).not.toContain('maxWriteWaitMs');
 });
+
+it('names the member whose connection pool is exhausted', () => {
+  const reports = [report(1), report(2, { connections_held_by: ['streams'] }), report(3)];
+  const members = reports.map((it, index) => machine(index + 1, reported(it)));
+
+  expect(diagnose(healthy({ members }))).toMatchObject([
+    {
+      severity: 'warning',
+      check: 'connections',
+      member: 'c2',
+      problem: 'The connection pool of c2 is exhausted: further streams must wait',
+    },
+  ]);
+});

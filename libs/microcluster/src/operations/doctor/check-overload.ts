@@ -1,4 +1,4 @@
-/** Checks that writers get the write lock in time, and names what holds it. */
+/** Checks that writers get the write lock in time, and readers a connection, and names what holds them. */
 import { longestHolders, WRITE_LOAD_SECONDS } from '../../protocol/write-load.js';
 import { abbreviatedList, byName, formatList, reportersOf } from './fact-queries.js';
 import type { Facts } from './facts.js';
@@ -14,8 +14,34 @@ const SHORTEN =
 const SHED =
   'To reject the excess early and serve the rest, set maxWriteWaitMs on the public server';
 
-/** The cluster has one write lock, so its holder may be on another member than the writers that wait. */
+const FREE_CONNECTIONS =
+  'Read large results in pages instead of streaming them to slow clients, end transactions and release query ' +
+  'runners sooner, and speed up slow queries. Otherwise raise poolSize';
+
 export function checkOverload(facts: Facts): Finding[] {
+  return [...checkWriteLock(facts), ...checkConnections(facts)];
+}
+
+function checkConnections(facts: Facts): Finding[] {
+  return reportersOf(facts)
+    .toSorted(byName)
+    .flatMap(({ name, report: { connections_held_by: holders } }): Finding[] => {
+      if (holders === undefined) return [];
+      const problem = `The connection pool of ${name} is exhausted: further ${holders.join(', ')} must wait`;
+      return [
+        {
+          severity: 'warning',
+          check: 'connections',
+          member: name,
+          problem,
+          repair: FREE_CONNECTIONS,
+        },
+      ];
+    });
+}
+
+/** The cluster has one write lock, so its holder may be on another member than the writers that wait. */
+function checkWriteLock(facts: Facts): Finding[] {
   const reporters = reportersOf(facts).toSorted(byName);
   const overloads = reporters.flatMap(({ name, report }) => {
     const overload = report.write_load?.overload;

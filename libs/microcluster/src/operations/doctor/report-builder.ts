@@ -167,6 +167,8 @@ export class ReportBuilder {
     const { listenAddress } = this;
     const { url } = this.deps.management;
     const writeLoad = this.deps.writes.report;
+    const { runtime } = this.deps;
+    const heldBy = runtime.isOpen ? runtime.opened.sql.stats.connectionsHeldBy : undefined;
     return {
       name: this.deps.identity.name,
       address: this.deps.identity.address,
@@ -184,6 +186,7 @@ export class ReportBuilder {
       ...(node.lagging && { lagging: node.lagging }),
       ...(status.open && failed && { failed_checks: failed }),
       ...(writeLoad && { write_load: writeLoad }),
+      ...(heldBy !== undefined && heldBy.length > 0 && { connections_held_by: [...heldBy] }),
       schema_internal_version: this.deps.upgrades.versions.internal,
       schema_external_version: this.deps.upgrades.versions.external,
       extensions: [...this.deps.upgrades.extensions],

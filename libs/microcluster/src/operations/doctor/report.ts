@@ -127,6 +127,8 @@ export const memberReportSchema = goObject({
   failed_checks: z.array(failedCheckSchema).optional(),
   /** Absent if the member has not used the write lock lately. */
   write_load: writeLoadSchema.optional(),
+  /** What has held all of its connections for some seconds, such as `streams`. Absent if nothing has. */
+  connections_held_by: z.array(z.string()).optional(),
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   extensions: extensionsSchema,

@@ -34,6 +34,8 @@ export interface ReadyFacts {
   readonly leader: Outcome<string>;
   /** The duration of a test query, in milliseconds. */
   readonly query: Outcome<number>;
+  /** What has held all of its database connections for some seconds, such as `streams`. */
+  readonly connectionsHeldBy?: readonly string[] | undefined;
   /** Why a disk keeps this member from writing, if one does. */
   readonly fullDisk?: string | undefined;
   /** Why this member cannot store entries, if it cannot. */
@@ -91,6 +93,7 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
       : failed('database', facts.database.text),
     leaderCheck(facts.leader),
     queryCheck(facts.query),
+    ...connectionsCheck(facts),
     diskCheck(facts),
     listenerCheck(facts),
     certificatesCheck(facts),
@@ -132,6 +135,12 @@ export function decideLeading({ view, isWitness }: LeadingFacts): HealthCheck {
   return sameAddress(self, leader)
     ? ok(name, 'this member is the leader')
     : failed(name, `the leader is ${leader}`);
+}
+
+/** It never fails, because the same clients would then exhaust the pools of the remaining members. */
+function connectionsCheck({ connectionsHeldBy: holders = [] }: ReadyFacts): HealthCheck[] {
+  const reason = `the pool is exhausted: further ${holders.join(', ')} must wait`;
+  return holders.length === 0 ? [] : [ok('connections', reason)];
 }
 
 function membersCheck(unavailable: WaitingFacts['unavailable']): HealthCheck {

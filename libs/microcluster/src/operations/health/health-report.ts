@@ -4,7 +4,7 @@ import { z } from 'zod';
 /** The outcome of one check. */
 export interface HealthCheck {
   /**
-   * A stable name for use in alerts: `daemon`, `database`, `leader`, `query`, `disk`, `listener`,
+   * A stable name for use in alerts: `daemon`, `database`, `leader`, `query`, `connections`, `disk`, `listener`,
    * `certificates`, `database-process`, `event-loop`, `upgrade`, `formation`, `members`, `replication`, `releases`,
    * `leadership`, or the name of a library's `@ReadinessCheck()`.
    */

@@ -75,7 +75,7 @@ export class ReadinessProbe {
 
   /** Never rejects. */
   async check({ timeoutMs, findLeader }: ReadinessOptions): Promise<HealthCheck[]> {
-    const { daemon, isListening, extraChecks } = this.deps;
+    const { daemon, runtime, isListening, extraChecks } = this.deps;
     const [leader, query, fullDisk, presented, lostAddress, extra = []] = await Promise.all([
       this.probe(timeoutMs, async (_, signal) => (await findLeader(signal)) ?? ''),
       this.query(timeoutMs),
@@ -93,6 +93,7 @@ export class ReadinessProbe {
         database: daemon.databaseStatus(),
         leader,
         query,
+        connectionsHeldBy: runtime.isOpen ? runtime.opened.sql.stats.connectionsHeldBy : undefined,
         fullDisk,
         diskFailure: this.deps.diskFailure?.(),
         isListening: isListening(),

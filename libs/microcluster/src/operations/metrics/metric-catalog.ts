@@ -106,7 +106,10 @@ export const METRICS = {
     'microcluster_transaction_unknown_outcomes_total',
     'Writes whose outcome is unknown because the connection was lost before the response arrived',
   ),
-  poolSize: gauge('microcluster_pool_size', 'Maximum number of concurrent database connections'),
+  poolSize: gauge(
+    'microcluster_pool_size',
+    'Maximum number of database connections for each of statements, streams and transactions',
+  ),
   poolConnections: gauge('microcluster_pool_connections', 'Database connections by state', [
     'state',
   ]),
