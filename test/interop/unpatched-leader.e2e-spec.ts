@@ -15,6 +15,11 @@ import { DqliteProcess } from '../../libs/dqlite/src/process/dqlite-process.js';
 import { dialTcp } from '../../libs/dqlite/src/transport/dial.js';
 import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
 import { upstreamLibrary } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
+import {
+  checkRegisters,
+  type RegisterCall,
+  type RegisterOperation,
+} from '../faults/checkers/register.js';
 import { freeAddresses } from '../support/addresses.js';
 import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
@@ -89,7 +94,9 @@ describe.runIf(isDebian).each([
       await transferTo(leader);
 
       for (const read of Object.values(READS)) await expectCurrentColumns(reader, other, read);
-      expect(await requests.during(() => reader.query(STAR))).toBe(leader === pinned ? 1 : 4);
+      expect(await requests.during(() => reader.query(STAR, [], { consistency: 'leader' }))).toBe(
+        leader === pinned ? 1 : 4,
+      );
       const outcome = await reader
         .query(`SELECT 299 IN (${MANY.map(() => '?').join()})`, MANY)
         .then(
@@ -98,5 +105,45 @@ describe.runIf(isDebian).each([
         );
       expect(outcome).toEqual(leader === pinned ? [[1]] : manyParameters);
     }
+  });
+
+  it('default reads are linearizable while the leadership moves between both nodes', async () => {
+    const { unpatched, pinned, reader, other, transferTo } = await mixedCluster(await file());
+    await other.exec('CREATE TABLE register (value INTEGER)');
+    await other.exec('INSERT INTO register VALUES (NULL)');
+    const history: RegisterOperation[] = [];
+    const stop = new AbortController();
+    const repeat = async (client: number, next: () => RegisterCall): Promise<void> => {
+      while (!stop.signal.aborted) {
+        const [call, began] = [next(), performance.now()];
+        const running =
+          call.kind === 'read'
+            ? reader.query('SELECT value FROM register').then(({ rows }) => rows[0]?.[0] as number)
+            : other.exec('UPDATE register SET value = ?', [call.value]).then(() => null);
+        const outcome = await running.then(
+          (result) => ({ outcome: 'ok', result }) as const,
+          (error) => ({ outcome: 'unknown', reason: String(error) }) as const,
+        );
+        history.push({ client, call, began, ended: performance.now(), ...outcome });
+      }
+    };
+    const reads = () =>
+      history.filter((it) => it.call.kind === 'read' && it.outcome === 'ok').length;
+    const clients = [
+      repeat(0, () => ({ kind: 'read', key: 'only' })),
+      repeat(1, () => ({ kind: 'write', key: 'only', value: history.length })),
+    ];
+
+    try {
+      for (const leader of [unpatched, pinned, unpatched]) {
+        await transferTo(leader);
+        await expect.poll(reads, { timeout: WAIT_MS }).toBeGreaterThan(reads() + 20);
+      }
+    } finally {
+      stop.abort();
+      await Promise.all(clients);
+    }
+
+    expect(checkRegisters(history)).toMatchObject({ violations: [], undecided: [] });
   });
 });
