@@ -131,7 +131,7 @@ describe.concurrent('a leader that is cut off, in an application that reads from
     ['the held locks', () => leader.member.get(Locks).list()],
     ['API extensions', () => leader.member.get(ClusterState).allMembersHaveExtension('any')],
   ])('does not report %s', async (_, call) => {
-    await expect(atLeaderLevel(call)).rejects.toThrow();
+    await expect(atLeaderLevel(call)).rejects.toMatchObject({ driverError: { code: 'TIMEOUT' } });
   });
 
   it('accepts a session from its cache', async () => {
