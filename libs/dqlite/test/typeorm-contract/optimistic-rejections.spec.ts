@@ -35,7 +35,7 @@ describe.each(ENGINES)('a write that is not awaited yet, on $name', (engine) => 
     'save()': (_, code) => source.getRepository(Order).save({ code }),
     'batch()': (_, code) => source.batch([order(code)]),
     'transaction()': (_, code) => source.transaction((inner) => insert(inner, code)),
-    'Promise.any()': (manager, code) => Promise.any([insert(manager, code)]),
+    'Promise.any()': (manager, code) => Promise.any([insert(manager, code), insert(manager, code)]),
     'a function that throws its own error': (manager, code) =>
       insert(manager, code).catch(() => Promise.reject(new Error('Not stored'))),
     'readTransaction()': (manager, code) =>
