@@ -35,11 +35,8 @@ beforeEach(async () => {
     if (request.type === 'open') return response.database();
     if (request.type === 'client') return response.welcome();
     if (request.type === 'query-sql') return response.rows(['z'], [[wireValue.null()]]);
-    // Only the barrier's connection prepares a statement.
-    if (request.type === 'prepare') return response.statement(1, 0);
-    if (request.type === 'exec') return response.result(1n, 1);
     if (request.type !== 'exec-sql') return undefined;
-    if (request.sql.includes('barrier')) return response.result(1n, 1);
+    if (request.sql.includes('user_version')) return response.result(1n, 1);
     if (sent.length > 0 || request.sql.startsWith('BEGIN')) sent.push(request.sql);
     onSent(request.sql);
     return run(request.sql);

@@ -92,7 +92,10 @@ export class ClientLease {
     this.#isInternal = internal;
     this.#use = use;
     this.#pooled = pooled;
-    this.#confirmation = new LeaseConfirmation(host.terms);
+    this.#confirmation = new LeaseConfirmation(host.terms, (connection) => {
+      const isUnused = !this.#isPinned && this.#running === 0;
+      if (isUnused && this.#pooled?.connection === connection) this.#releaseConnection();
+    });
     this.#writeLock = new LeaseWriteLock(host.writers, holdsWriteLock, () => this.#isReleased);
   }
 

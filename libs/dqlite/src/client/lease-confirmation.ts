@@ -27,18 +27,20 @@ interface Unconfirmed {
   readonly connection: DqliteConnection;
   /** That of the connection before BEGIN. */
   readonly progress: number;
-  readonly beginDeadline: Deadline;
   hasWritten: boolean;
 }
 
 export class LeaseConfirmation {
   readonly #terms: TermCheck;
+  readonly #releaseConnection: (connection: DqliteConnection) => void;
   /** Keeps later statements behind one that is confirmed before it is sent. */
   readonly #order = new FifoLock('Waiting for an earlier statement of the lease');
   #transaction: Unconfirmed | undefined;
 
-  constructor(terms: TermCheck) {
+  /** @param releaseConnection called after a transaction, so that its connection is free while it waits for the voters */
+  constructor(terms: TermCheck, releaseConnection: (connection: DqliteConnection) => void) {
     this.#terms = terms;
+    this.#releaseConnection = releaseConnection;
   }
 
   /** Calls `send`, and settles with its outcome once that is confirmed. */
@@ -63,16 +65,14 @@ export class LeaseConfirmation {
     await this.#confirmTransaction(deadline);
   }
 
-  /** Calls `rollBack`, and confirms the transaction. The caller's signal and deadline may have ended the transaction. */
+  /** Calls `rollBack`, and confirms the transaction. It ignores the caller's signal and deadline, which may be over. */
   async rollBack(rollBack: () => Promise<void>): Promise<void> {
     if (this.#transaction === undefined) return rollBack();
-    const { ticket, beginDeadline } = this.#transaction;
-    this.#terms.askEarly(ticket);
+    this.#terms.askEarly(this.#transaction.ticket);
     try {
       await rollBack();
     } finally {
-      const deadlineMs = Math.max(CLEAN_UP_MS, beginDeadline.remainingMs);
-      await this.#confirmTransaction(new Deadline({ deadlineMs }));
+      await this.#confirmTransaction(new Deadline({ deadlineMs: CLEAN_UP_MS }));
     }
   }
 
@@ -92,13 +92,7 @@ export class LeaseConfirmation {
     const { progress } = connection;
     if (beginsWrite) {
       const result = await send();
-      this.#transaction = {
-        ticket,
-        connection,
-        progress,
-        beginDeadline: deadline,
-        hasWritten: false,
-      };
+      this.#transaction = { ticket, connection, progress, hasWritten: false };
       return result;
     }
     if (!statement.writes) this.#terms.askEarly(ticket);
@@ -133,7 +127,9 @@ export class LeaseConfirmation {
     this.#transaction = undefined;
     if (connection.hasCommittedSince(progress)) return;
     try {
-      await this.#terms.confirm(ticket, connection, deadline);
+      await this.#terms.confirm(ticket, connection, deadline, () =>
+        this.#releaseConnection(connection),
+      );
     } catch (cause) {
       if (isDqliteError(cause, 'ABORTED')) throw cause;
       throw new DqliteError('READS_UNCONFIRMED', { address: connection.address }, { cause });

@@ -10,9 +10,13 @@ export class CommitSharing {
   private operations = 0;
   private rollbackError: unknown;
 
+  get isActive(): boolean {
+    return this.operations > 0;
+  }
+
   /** The defaults of a transaction that is beginning. @param options those of the data source */
   beginOptions(options: object): SqlCallOptions {
-    const confirmsAtEnd = this.operations > 0;
+    const confirmsAtEnd = this.isActive;
     return {
       confirmsAtEnd,
       sharedCommit: confirmsAtEnd && Reflect.get(options, 'sharedCommit') === true,
@@ -33,6 +37,6 @@ export class CommitSharing {
   }
 
   rollbackFailed(error: unknown): void {
-    if (this.operations > 0) this.rollbackError = error;
+    if (this.isActive) this.rollbackError = error;
   }
 }

@@ -217,6 +217,9 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     } finally {
       // A subscriber has thrown. The savepoint must end anyway, because its parent waits for it.
       if (level.parent && !level.hasEnded) await undo();
+      // So must a transaction whose reads are confirmed by its rollback.
+      else if (!level.hasEnded && this.sharing.isActive)
+        await this.rollbackNow(level).catch((error: unknown) => this.sharing.rollbackFailed(error));
     }
     await this.broadcast('AfterTransactionRollback', level.parent);
   }

@@ -52,6 +52,10 @@ const CALLS = {
   'a read transaction': (db) => db.readTransaction(read),
   'a transaction that reads': (db) => db.transaction(read),
   'a transaction that throws': (db) => db.transaction(reject),
+  'a transaction that throws, as does a subscriber of its rollback': (db) => {
+    db.subscribers.push({ beforeTransactionRollback: () => Promise.reject(new Error('failed')) });
+    return db.transaction(reject);
+  },
   'a transaction with a constraint error': (db) => db.transaction(duplicate),
   'a shared transaction that reads': (db) =>
     db.withOptions({ sharedCommit: true }, () => db.transaction(read)),
@@ -97,8 +101,12 @@ async function isDecided(name, options) {
 }
 
 it('decides every outcome at the level `leader`', async () => {
+  const undecided = [];
+
   for (const name of Object.keys(CALLS))
-    expect(await isDecided(name, { consistency: 'leader' }), name).toBe(true);
+    if (!(await isDecided(name, { consistency: 'leader' }))) undecided.push(name);
+
+  expect(undecided).toEqual([]);
 });
 
 it.each([undefined, 'linearizable', 'local'])(

@@ -9,13 +9,13 @@ import { retrying } from './retry.js';
 export const CONFIRMING = 'Confirming the leader with a quorum';
 
 /** A separate database. Its commits go through the same Raft log, but do not wait for the application's writers. */
-export const BARRIER_DATABASE = 'read-barrier';
+const BARRIER_DATABASE = 'read-barrier';
 
-const CREATE =
-  'CREATE TABLE IF NOT EXISTS barrier (id INTEGER PRIMARY KEY CHECK (id = 1), passed INTEGER NOT NULL)';
-/** Must change the row. A write that changes no page commits nothing, and so does not reach the quorum. */
-const PASS =
-  'INSERT INTO barrier (id, passed) VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET passed = passed + 1';
+/**
+ * SQLite writes the first page even if the value is the same, whereas an UPDATE to the same value commits nothing. A
+ * full database rejects updates, but accepts this statement.
+ */
+const PASS = 'PRAGMA user_version = 1';
 
 export class ReadBarrier {
   readonly #dial: Dial;
@@ -135,7 +135,6 @@ class NodeBarrier {
     try {
       await connection.open(BARRIER_DATABASE, wait);
       connection.enablePositions();
-      await connection.exec(CREATE, [], wait);
     } catch (error) {
       connection.close();
       throw error;

@@ -115,9 +115,25 @@ describe('with a quorum', () => {
     const before = await lastIndex();
     for (const { info } of followers) network.held.add(info.address);
 
-    expect((await client.query(READ)).rows).toEqual([[1]]);
+    for (let i = 0; i < 3; i++) expect((await client.query(READ)).rows).toEqual([[1]]);
 
-    expect(await lastIndex()).toBeGreaterThan(before);
+    expect(await lastIndex()).toBe(before + 3);
+  });
+
+  it('that commit also succeeds in a database that exceeds its capacity', async () => {
+    const { cluster, client, network, followers } = await start(3);
+    await client.exec('INSERT INTO t VALUES (randomblob(3000000))');
+    for (const { node } of cluster.nodes) node.storage.setCapacity(2 << 20);
+    const update = () => client.exec('UPDATE t SET n = n + 1 WHERE typeof(n) = ?', ['integer']);
+    await eventually('updates are rejected', () =>
+      update().then(
+        () => false,
+        (error) => isDqliteError(error, 'DISK_FULL'),
+      ),
+    );
+    for (const { info } of followers) network.held.add(info.address);
+
+    expect((await client.query('SELECT count(*) FROM t')).rows).toEqual([[2]]);
   });
 
   it('a write that waits for its confirmation does not block other writers', async () => {
@@ -205,6 +221,40 @@ describe('without a quorum', () => {
 
     await expect(later).rejects.toSatisfy(isUnconfirmed);
     await earlier;
+  });
+
+  it('transactions return their connections while they wait', async () => {
+    const { cluster, client } = await start(3);
+    await cluster.stopFollowers();
+    let used = 0;
+    const read = (lease) => {
+      used = Math.max(used, client.stats.usedConnections);
+      return lease.query(READ);
+    };
+
+    const outcomes = await Promise.allSettled(
+      Array.from({ length: 20 }, () => client.transaction(read, { deadlineMs: 1000 })),
+    );
+
+    expect(outcomes.filter(({ status }) => status === 'fulfilled')).toEqual([]);
+    expect(used).toBeLessThan(3);
+  });
+
+  it('the rollback of an aborted transaction does not wait for its deadline', async () => {
+    const cluster = await startCluster(3, { networkLatencyMs: 3000 });
+    disposables.push(cluster);
+    await cluster.stopFollowers();
+    const abort = new AbortController();
+    const work = async () => {
+      abort.abort();
+      throw new Error('not found');
+    };
+    const client = cluster.client();
+    const options = { signal: abort.signal, deadlineMs: Infinity, rerun: false };
+
+    const { code, cause } = await client.transaction(work, options).catch((error) => error);
+
+    expect([code, cause.code]).toEqual(['READS_UNCONFIRMED', 'TIMEOUT']);
   });
 
   it('a demoted voter confirms nothing', async () => {

@@ -2,7 +2,7 @@
  * Makes a call linearizable without a commit (docs/internals/linearizable-reads.md). A leader may have been replaced
  * without knowing it. If a majority is still in its term after the call has begun, no election has preceded the call.
  */
-import { DqliteError } from '../../errors/index.js';
+import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
 import { timeLimit } from '../../time-limit.js';
 import { clearTimeout, performance, setImmediate, setTimeout } from '../../timers.js';
@@ -234,7 +234,10 @@ export class TermCheck {
     // The leader may reach voters that this member cannot, or that report no ID.
     waiter.isCommitting = true;
     const leader = { address: quorum.leader, leaderTerm: quorum.term };
-    this.#barrier.pass(leader, deadline).then(waiter.resolve, waiter.reject);
+    this.#barrier.pass(leader, deadline).then(waiter.resolve, (error: unknown) => {
+      // A full disk says nothing about the leader, and the voters may still respond.
+      if (!isDqliteError(error, 'DISK_FULL')) waiter.reject(error);
+    });
   }
 
   async #ask(quorum: Quorum, voter: Voter): Promise<void> {
@@ -243,7 +246,9 @@ export class TermCheck {
     for (const waiter of this.#waiters) {
       if (waiter.ticket <= waiter.quorum.confirmed) waiter.resolve();
     }
-    if (quorum.wanted > quorum.confirmed) this.#schedule();
+    // Do not repeat a failed request for calls that have ended.
+    const isNeeded = voter.term === 'same' || this.#waiters.size > 0;
+    if (isNeeded && quorum.wanted > quorum.confirmed) this.#schedule();
   }
 }
 
