@@ -1,5 +1,6 @@
 /** Contract: a call with many entities finds the stored row of each as TypeORM does, without comparing all pairs. */
 import { EntitySchema, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
+// oxlint-disable-next-line microcluster/no-typeorm-internals -- the test counts the calls of a private method
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { databasesOn, ENGINES } from './engines.fixture.js';

@@ -1,7 +1,15 @@
 /** Contract: a write whose shape is cached has the statements, results and effects of one whose shape is not. */
 import fc from 'fast-check';
-import { EntitySchema, In, IsNull, MoreThan, Not, type ObjectLiteral, Raw } from 'typeorm';
-import { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
+import {
+  EntitySchema,
+  In,
+  IsNull,
+  MoreThan,
+  Not,
+  type ObjectLiteral,
+  QueryBuilder,
+  Raw,
+} from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
