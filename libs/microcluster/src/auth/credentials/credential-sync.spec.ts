@@ -57,6 +57,16 @@ describe('a change on another member', () => {
     expect([...store.revocations.keys()]).toEqual(['live', 'stored']);
   });
 
+  it('applies to a session whose request has read it just before the quorum was lost', async () => {
+    const { sync, table, store, database } = await openMember();
+    await table.updateRevocations([live], []);
+    const { revocationsById } = table;
+    table.revocationsById = (ids) =>
+      revocationsById.call(table, ids).finally(() => (database.isAvailable = false));
+    expect(await sync.refreshSession({ id: live.id })).toBe(false);
+    expect(store.revocations.has(live.id)).toBe(true);
+  });
+
   it('arrives with a later round if its notification is lost', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     onTestFinished(() => void vi.useRealTimers());

@@ -2,9 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
-import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
@@ -115,12 +114,11 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
     fallback?: Fallback,
   ): Promise<boolean> {
     const { store } = this.deps;
-    const rows = Promise.all([this.revocations.get(id), owner && this.users.get(owner.id)]);
+    // Store a revocation at once. Unlike a user's row, it cannot be outdated.
+    const revoked = this.revocations.get(id).then((it) => it && store.update([it]));
     return this.refreshUnless(
-      rows,
-      ([revocation, user]) =>
-        (revocation === undefined || store.revocations.has(id)) &&
-        rightsOfUser(user) === rightsOfUser(owner && store.users.get(owner.id)),
+      Promise.all([owner && this.users.get(owner.id), revoked]),
+      ([user]) => rightsOfUser(user) === rightsOfUser(owner && store.users.get(owner.id)),
       fallback,
     );
   }
@@ -180,7 +178,7 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
     );
   }
 
-  /** Only {@link read} changes the store, so that a slow query cannot overwrite the result of a later one. */
+  /** Only {@link read} changes the store's tokens and users, so that a slow query cannot overwrite the result of a later one. */
   private async refreshUnless<Row>(
     row: Promise<Row>,
     isCached: (row: Row) => boolean,
@@ -193,7 +191,16 @@ export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
     const waitMs = fallback
       ? WAIT_MS[this.isCurrent ? fallback : 'afterFailure']
       : DATABASE_TIMEOUT_MS;
-    return (await untilAbort(row, timeLimit(waitMs)).catch(() => false)) && refreshed;
+    // A row that arrives in time and differs from the store is worth the longer wait for the refresh.
+    const isInTime = await new Promise<boolean>((resolve) => {
+      const timer = setTimeout(() => resolve(false), waitMs);
+      const arrived = (): void => {
+        clearTimeout(timer);
+        resolve(true);
+      };
+      row.then(arrived, arrived);
+    });
+    return isInTime && refreshed;
   }
 
   private stop(): Promise<void> {
