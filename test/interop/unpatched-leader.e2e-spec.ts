@@ -74,7 +74,7 @@ async function mixedCluster(library: string) {
         leader.close();
       }
     });
-  return { unpatched, pinned, reader, other, requests, transferTo };
+  return { unpatched, pinned, host, reader, other, requests, transferTo };
 }
 
 describe.runIf(isDebian).each([
@@ -105,6 +105,17 @@ describe.runIf(isDebian).each([
         );
       expect(outcome).toEqual(leader === pinned ? [[1]] : manyParameters);
     }
+  });
+
+  it('a default read fails on an unpatched leader without a quorum', async () => {
+    const { host, reader } = await mixedCluster(await file());
+    // The second confirmation stores the same value as the first.
+    for (let i = 0; i < 2; i++) await reader.query('SELECT 1');
+    await host.stop();
+
+    await expect(reader.query('SELECT 1', [], { deadlineMs: 500 })).rejects.toThrow('quorum');
+
+    expect((await reader.query('SELECT 1', [], { consistency: 'leader' })).rows).toEqual([[1]]);
   });
 
   it('default reads are linearizable while the leadership moves between both nodes', async () => {

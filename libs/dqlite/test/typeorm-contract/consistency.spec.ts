@@ -95,8 +95,9 @@ async function isDecided(name, options) {
   } catch (error) {
     if (error instanceof Rejected) return true;
     const code = databaseErrorOf(error)?.code;
-    expect(['SQL', 'CONSTRAINT', 'TIMEOUT', 'READS_UNCONFIRMED']).toContain(code);
-    return code === 'SQL' || code === 'CONSTRAINT';
+    if (code === 'SQL' || code === 'CONSTRAINT') return true;
+    if (code === 'TIMEOUT' || code === 'READS_UNCONFIRMED') return false;
+    throw error;
   }
 }
 
