@@ -284,6 +284,58 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
     },
   );
 
+  it('does not bypass a wrapper on one builder', async () => {
+    const db = await library();
+    await db.manager.find(Author);
+    const builder = db.createQueryBuilder(Author, 'Author').setFindOptions({});
+    const { getRawAndEntities } = builder;
+    builder.getRawAndEntities = () => getRawAndEntities.call(builder.andWhere('id = 2'));
+
+    expect(await builder.getMany()).toHaveLength(1);
+  });
+
+  it("does not keep the result of a library's wrapper of a clause", async () => {
+    const db = await library();
+    const order = spyOn(SelectQueryBuilder.prototype, 'createOrderByExpression');
+    const firstId = async (direction) => {
+      order.mockReturnValue(` ORDER BY id ${direction}`);
+      return (await db.manager.find(Author))[0].id;
+    };
+
+    expect(await firstId('ASC')).toBeLessThan(await firstId('DESC'));
+  });
+
+  it('leaves a builder usable under another prototype', async () => {
+    class Custom extends SelectQueryBuilder {}
+    const db = await library();
+    const builder = () => db.createQueryBuilder(Author, 'a');
+    const customs = [
+      Object.setPrototypeOf(builder(), Custom.prototype).where({ id: 2 }),
+      Object.setPrototypeOf(builder().setFindOptions({ where: { id: 2 } }), Custom.prototype),
+      Object.setPrototypeOf(builder().clone(), Custom.prototype).where({ id: 2 }),
+      Object.assign(new Custom(db), builder()).where({ id: 2 }),
+    ];
+
+    for (const custom of customs) expect(await custom.getMany()).toMatchObject([{ id: 2 }]);
+  });
+
+  it('follows a column that is no longer selected', async () => {
+    const db = await library();
+    await db.manager.find(Author);
+
+    db.getMetadata(Author).findColumnWithPropertyName('name').isSelect = false;
+
+    expect((await db.manager.find(Author))[0].name).toBeUndefined();
+  });
+
+  it('has the condition of findOne() with a join only once', async () => {
+    const db = await library();
+    const builder = db.createQueryBuilder('Book', 'b').leftJoinAndSelect('b.author', 'a');
+    const deep = `b.id${' + 0'.repeat(600)} = 1`;
+
+    expect(await builder.where(deep).take(1).getOne()).toMatchObject({ id: 1 });
+  });
+
   it('follows a change of the table of a joined entity', async () => {
     const db = await library();
     const find = () =>

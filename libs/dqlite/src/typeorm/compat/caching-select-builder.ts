@@ -73,18 +73,25 @@ export class CachingSelectQueryBuilder<
   declare private map: QueryExpressionMap;
   /** Undefined if the builder is ordinary. */
   private state: 'new' | Deferred | undefined;
-  /** Set only while the deferred options are applied. */
-  private built: { readonly condition: string; readonly joins: Joins } | undefined;
 
   static {
-    Object.defineProperty(this.prototype, 'expressionMap', {
-      get(this: CachingSelectQueryBuilder<ObjectLiteral>): QueryExpressionMap {
-        if (this.state !== undefined) this.becomeOrdinary();
+    // Make it an own property, as in TypeORM, because applications copy a builder or replace its prototype.
+    const { becomeOrdinary } = this.prototype;
+    const accessor: PropertyDescriptor & ThisType<CachingSelectQueryBuilder<ObjectLiteral>> = {
+      enumerable: true,
+      configurable: true,
+      get(): QueryExpressionMap {
+        if (this.state !== undefined) becomeOrdinary.call(this);
         return this.map;
       },
-      set(this: CachingSelectQueryBuilder<ObjectLiteral>, map: QueryExpressionMap): void {
-        this.becomeOrdinary();
+      set(map: QueryExpressionMap): void {
+        becomeOrdinary.call(this);
         this.map = map;
+      },
+    };
+    Object.defineProperty(this.prototype, 'expressionMap', {
+      set(this: CachingSelectQueryBuilder<ObjectLiteral>, map: QueryExpressionMap): void {
+        Object.defineProperty(this, 'expressionMap', accessor).map = map;
       },
     });
   }
@@ -98,13 +105,13 @@ export class CachingSelectQueryBuilder<
     const builder = new CachingSelectQueryBuilder<Entity>(dataSource, runner);
     builder.select(alias).from(target, alias);
     // If TypeORM declared `expressionMap` as a class field, that would hide the accessor.
-    if (!Object.hasOwn(builder, 'expressionMap')) builder.state = 'new';
+    if (Object.hasOwn(builder, 'map')) builder.state = 'new';
     return builder;
   }
 
   override setFindOptions(options: FindManyOptions<Entity>): this {
     const shape =
-      this.state === 'new' && areFindMethodsOriginal() ? this.shapeOf(options) : undefined;
+      this.state === 'new' && areFindMethodsOriginal(this) ? this.shapeOf(options) : undefined;
     this.becomeOrdinary();
     if (shape === undefined) return super.setFindOptions(options);
     const { where, skip, take } = options;
@@ -137,26 +144,22 @@ export class CachingSelectQueryBuilder<
     return find ? this.run(find).then((entities) => entities[0] ?? null) : super.getOne();
   }
 
-  /** Builds each condition only once, because it calls the application's transformers and `Raw()` functions. */
-  protected override buildWhere(
-    ...args: Parameters<SelectQueryBuilder<Entity>['buildWhere']>
-  ): string {
-    if (this.built === undefined) return super.buildWhere(...args);
-    this.joins = [...this.built.joins];
-    return this.built.condition;
-  }
-
   private becomeOrdinary(): void {
     const { state, findOptions, joins } = this;
     this.state = undefined;
     if (typeof state !== 'object') return;
     const { shape, condition, skip, take } = state;
-    this.built = { condition, joins };
+    // Build each condition only once, because that calls the application's transformers and `Raw()` functions.
+    const { buildWhere } = this;
+    this.buildWhere = (): string => {
+      this.joins = [...joins];
+      return condition;
+    };
     this.joins = [];
     try {
       super.setFindOptions({ ...shape.options, where: {}, skip, take } as FindManyOptions<Entity>);
     } finally {
-      this.built = undefined;
+      this.buildWhere = buildWhere;
       this.findOptions = findOptions;
     }
   }
@@ -197,7 +200,7 @@ export class CachingSelectQueryBuilder<
 
   private recordedFind(): RecordedFind | undefined {
     const { state, map, dataSource, queryRunner } = this;
-    if (typeof state !== 'object') return undefined;
+    if (typeof state !== 'object' || !areFindMethodsOriginal(this)) return undefined;
     const { cache, isolateWhereStatements } = dataSource.options;
     if (typeof cache === 'object' && cache.alwaysEnabled) return undefined;
     const { shape, condition, skip, take } = state;

@@ -4,7 +4,15 @@ import { SelectQueryBuilder } from 'typeorm';
 /** The methods that a cached find skips, and through which a wrapper could change its query or its result. */
 export const FIND_METHODS: readonly string[] = [
   'applyFindOptions',
+  'buildEagerRelations',
+  'buildEscapedEntityColumnSelects',
+  'buildOrder',
+  'buildRelations',
+  'buildSelect',
+  'createComment',
   'createJoinExpression',
+  'createLimitOffsetExpression',
+  'createOrderByExpression',
   'createSelectExpression',
   'createWhereExpression',
   'executeEntitiesAndRawResults',
@@ -14,6 +22,7 @@ export const FIND_METHODS: readonly string[] = [
   'getQueryAndParameters',
   'getRawAndEntities',
   'getTableName',
+  'join',
   'loadRawResults',
   'setFindOptions',
 ];
@@ -24,8 +33,14 @@ const ORIGINALS = FIND_METHODS.map((name) => {
   return new RegExp(`^(?:async )?${name}\\(`).test(String(method)) && method;
 });
 
-export function areFindMethodsOriginal(): boolean {
-  return FIND_METHODS.every((name, at) => methodOf(name) === ORIGINALS[at]);
+/** A wrapper of these on one builder still runs, because a cached find begins in them. */
+const ENTRY_POINTS = new Set(['getMany', 'getOne']);
+
+export function areFindMethodsOriginal(builder: object): boolean {
+  return FIND_METHODS.every(
+    (name, at) =>
+      methodOf(name) === ORIGINALS[at] && (!Object.hasOwn(builder, name) || ENTRY_POINTS.has(name)),
+  );
 }
 
 function methodOf(name: string): unknown {

@@ -15,7 +15,11 @@ import { mainAliasOf, singleRowOrder, singleRowQuery, withChanges } from './sing
 export class RecordedFind {
   /** What TypeORM's hydrator derives from the selections. It fills these maps on first use. */
   private readonly hydratorCaches = { aliasCache: new Map(), columnsCache: new Map() };
-  private readonly tables: readonly (readonly [EntityMetadata, string])[];
+  private readonly tables: readonly {
+    metadata: EntityMetadata;
+    path: string;
+    selected: boolean[];
+  }[];
 
   /** @param sql has named parameters */
   private constructor(
@@ -23,7 +27,11 @@ export class RecordedFind {
     private readonly map: QueryExpressionMap,
     private readonly dataSource: DataSource,
   ) {
-    this.tables = map.aliases.map(({ metadata }) => [metadata, metadata.tablePath]);
+    this.tables = map.aliases.map(({ metadata }) => ({
+      metadata,
+      path: metadata.tablePath,
+      selected: metadata.columns.map(({ isSelect }) => isSelect),
+    }));
     // The hydrator reads these for every row, and their getters parse a string each time.
     for (const join of map.joinAttributes) {
       for (const name of ['parentAlias', 'relationPropertyPath'] as const)
@@ -53,9 +61,13 @@ export class RecordedFind {
     );
   }
 
-  /** Some applications choose a table at run time by changing the entity's metadata. */
+  /** Some applications choose a table, or show a hidden column, at run time by changing the entity's metadata. */
   get isCurrent(): boolean {
-    return this.tables.every(([metadata, path]) => metadata.tablePath === path);
+    return this.tables.every(
+      ({ metadata, path, selected }) =>
+        metadata.tablePath === path &&
+        metadata.columns.every(({ isSelect }, at) => isSelect === selected[at]),
+    );
   }
 
   /**

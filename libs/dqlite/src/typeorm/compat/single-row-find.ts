@@ -88,6 +88,8 @@ export function singleRowQuery(builder: Builder, order: OrderByCondition): Chang
   const paths = keys.map((key) => `${builder.escape(alias)}.${builder.escape(key.databaseName)}`);
   return {
     ...unsorted,
+    // The subquery has applied the condition, and each join has one row.
+    wheres: [],
     extraAppendedAndWhereCondition: `(${paths.join(', ')}) = (${first.getQuery()})`,
   };
 }
