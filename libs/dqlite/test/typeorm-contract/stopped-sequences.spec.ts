@@ -182,4 +182,16 @@ describe.each([
     await roundTripsOf(statements);
     expect(await roundTripsOf(statements)).toBe(3);
   });
+
+  it.runIf(name.includes('pinned'))(
+    'waits only once for rows that the node cannot compare',
+    async () => {
+      const read = { sql: "SELECT CAST(x'ff' AS TEXT)", parameters: [], expectRows: [['\uFFFD']] };
+      const statements = [read, ...Array.from({ length: 20 }, () => debit(0))];
+      await source.driver.engine.batch(statements);
+      const before = link.roundTrips();
+      await source.driver.engine.batch(statements);
+      expect(link.roundTrips() - before).toBe(4);
+    },
+  );
 });

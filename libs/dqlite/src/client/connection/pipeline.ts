@@ -40,7 +40,7 @@ interface Request {
   readonly link?: ChainLink | undefined;
   /** Whether it must run, given the responses so far. By default, it must. */
   readonly isNeeded?: () => boolean;
-  /** Without chains: whether it is sent only after all earlier responses have arrived. */
+  /** Whether it is sent only after all earlier responses have arrived, because the server cannot decide to skip it. */
   readonly waits?: boolean;
 }
 
@@ -64,7 +64,7 @@ export class Pipeline {
   readonly #channel: Channel;
   readonly #effect: Effect;
   readonly #requests: Request[] = [];
-  #usesChains: boolean;
+  readonly #usesChains: boolean;
   #needsGuard = false;
   /** Whether the last BEGIN showed that a transaction is open. If not, the next write may have autocommitted. */
   #isOpen = true;
@@ -98,18 +98,19 @@ export class Pipeline {
     const outcome: Outcome = { results: [], error: undefined, ms: 0 };
     const counter = new RowCounter();
     if (steps.some(({ needsRefresh }) => needsRefresh)) this.#require(REFRESH_SCHEMA);
-    if (steps.some(({ expectRows }) => expectRows && !canCompare(expectRows)))
-      this.#usesChains = false;
     if (this.#needsGuard && steps.some(({ statement }) => statement.writes)) this.#guard();
-    const isChain = steps.length > 1 || undo !== undefined;
+    const isChain = this.#usesChains && (steps.length > 1 || undo !== undefined);
+    // Whether the server knows if the previous statement has failed.
+    let serverKnows = true;
     for (const [at, step] of steps.entries()) {
       const isContinuation = at > 0 && step.index === steps[at - 1]?.index;
+      const link = isChain ? linkOf(step, at === 0, isContinuation) : undefined;
       this.#push({
         frame: step.frame,
-        link: isChain ? linkOf(step, at === 0, isContinuation) : undefined,
+        link,
         isNeeded: () => outcome.error === undefined,
         // The read that completes a write is part of the same statement.
-        waits: at > 0 && (!isContinuation || step.statement.writes),
+        waits: !serverKnows && (isChain || !isContinuation || step.statement.writes),
         handle: ({ response, ms }) => {
           outcome.ms += ms;
           const result = this.#resultOf(step, response);
@@ -120,10 +121,12 @@ export class Pipeline {
           }
         },
       });
+      serverKnows = link !== undefined && link.expectedRows === step.expectRows;
     }
     if (undo !== undefined) {
       const isNeeded = (): boolean => outcome.error !== undefined;
-      this.#require(encodeCommand(undo), { link: { role: 'if-failed' }, isNeeded, waits: true });
+      const link = isChain ? ({ role: 'if-failed' } as const) : undefined;
+      this.#require(encodeCommand(undo), { link, isNeeded, waits: !serverKnows });
     }
     return outcome;
   }
@@ -133,49 +136,48 @@ export class Pipeline {
    * may have autocommitted.
    */
   async send(deadline: Deadline): Promise<this> {
-    await (this.#usesChains ? this.#sendChains(deadline) : this.#sendInTurns(deadline));
+    const turn: Request[] = [];
+    let isFirstTurn = true;
+    for (const request of this.#requests) {
+      if (request.waits === true && turn.length > 0) {
+        await this.#sendTurn(turn.splice(0), deadline, isFirstTurn);
+        isFirstTurn = false;
+        if (this.failure !== undefined) break;
+      }
+      const isNeeded = request.isNeeded?.() ?? true;
+      // The server decides whether to undo a chain, unless an earlier turn has shown its failure.
+      if (request.link?.role === 'if-failed')
+        turn.push(isNeeded ? { ...request, link: undefined } : request);
+      else if (isNeeded) turn.push(request);
+    }
+    if (turn.length > 0) await this.#sendTurn(turn, deadline, isFirstTurn);
     if (this.failure !== undefined && this.#channel.ended !== undefined) throw this.failure;
     return this;
   }
 
-  async #sendChains(deadline: Deadline): Promise<void> {
-    const frames = this.#requests.map(({ frame, link }) =>
-      link ? encodeLink(frame, link) : frame,
-    );
-    const replies = await requestAll(this.#channel, frames, this.#effect, deadline);
+  async #sendTurn(
+    requests: readonly Request[],
+    deadline: Deadline,
+    isFirst: boolean,
+  ): Promise<void> {
+    const frames = requests.map(({ frame, link }) => (link ? encodeLink(frame, link) : frame));
+    let replies: readonly Reply[];
+    try {
+      replies = await requestAll(this.#channel, frames, this.#effect, deadline);
+    } catch (error) {
+      // A deadline that expires between two turns must end the transaction too.
+      if (!isFirst) this.#channel.destroy(toError(error));
+      throw error;
+    }
     for (const [at, reply] of replies.entries()) {
-      const request = this.#requests[at];
+      const request = requests[at];
       const hasRun = reply.response.type !== 'failure' || reply.response.code !== SKIPPED;
-      if (hasRun !== (request?.isNeeded?.() ?? true)) {
+      if (request?.link !== undefined && hasRun !== request.isNeeded?.()) {
         const reason = 'the node and the client disagree on whether a statement has failed';
         this.#close(new DqliteError('PROTOCOL', { address: this.#channel.address, reason }));
       }
       if (hasRun) request?.handle(reply);
     }
-  }
-
-  async #sendInTurns(deadline: Deadline): Promise<void> {
-    const turn: Request[] = [];
-    let hasSent = false;
-    const flush = async (): Promise<void> => {
-      const requests = turn.splice(0);
-      const frames = requests.map(({ frame }) => frame);
-      const replies = await requestAll(this.#channel, frames, this.#effect, deadline).catch(
-        (error: unknown) => {
-          // A deadline that expires between two turns must end the transaction too.
-          if (hasSent) this.#channel.destroy(toError(error));
-          throw error;
-        },
-      );
-      hasSent = true;
-      replies.forEach((reply, at) => requests[at]?.handle(reply));
-    };
-    for (const request of this.#requests) {
-      if (request.waits && turn.length > 0) await flush();
-      if (this.failure !== undefined) return;
-      if (request.isNeeded?.() ?? true) turn.push(request);
-    }
-    if (turn.length > 0) await flush();
   }
 
   #push(request: Request): void {
@@ -255,7 +257,7 @@ function linkOf(step: Step, isFirst: boolean, isContinuation: boolean): ChainLin
     addsToCount: isContinuation,
     countsResultRows: step.statement.returning,
     expectedCount: step.expectAffected,
-    expectedRows: step.expectRows,
+    expectedRows: step.expectRows && canCompare(step.expectRows) ? step.expectRows : undefined,
   };
 }
 
