@@ -13,8 +13,8 @@ export interface DqliteClientOptions extends Pick<
   /** 1 to 200 letters, digits, `_`, `.` or `-`. */
   readonly database: string;
   /**
-   * Maximum number of connections in use, without those of writers. Calls with `priority` get as many again. Default 8.
-   * A smaller pool makes readers wait; a larger one uses more memory on the leader.
+   * Maximum number of concurrent statements. Streams and leases each have the same limit, and calls with `priority` get
+   * as many connections again. Default 8. A smaller pool makes readers wait; a larger one uses more memory on the leader.
    */
   readonly poolSize?: number;
   /** Default timeout of a call, in milliseconds. Default 20,000. */
@@ -56,7 +56,7 @@ export interface TransactionOptions extends StatementOptions {
 
 /** The current state of the client's queues, and counters since it was created. */
 export interface ClientStats {
-  /** Maximum number of connections in use, not counting those of writers. */
+  /** Maximum number of concurrent statements, of streams, and of leases. */
   readonly poolSize: number;
   readonly idleConnections: number;
   readonly usedConnections: number;

@@ -32,7 +32,7 @@ const CONNECTION_USERS: Readonly<Record<ConnectionUse, string>> = {
 /** The limit of each use for internal calls, which have their own slots so that an application cannot starve the daemon. */
 const INTERNAL_CONNECTIONS = 2;
 
-/** Slots are exhausted if none has been free for this long, and callers wait for at least `LONG_WAIT_MS`. */
+/** Slots are exhausted if none has been free for this long, and a new caller would wait for at least `LONG_WAIT_MS`. */
 const EXHAUSTED_MS = 5_000;
 const LONG_WAIT_MS = 1_000;
 

@@ -1,12 +1,15 @@
 /** `optimisticTransaction()`: a failure that the call itself handles causes no unhandled rejection. */
 import { setImmediate as turn } from 'node:timers/promises';
 import type { EntityManager } from 'typeorm';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/index.js';
 import { inRootContext } from '../../src/root-context.js';
+import { performance } from '../../src/timers.js';
 import { debit, Order, order } from './batch.fixture.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { balanceOf, codesOf, interference, openBank, statsOf } from './optimistic.fixture.js';
+
+const { emit: EMIT } = process;
 
 /** Waits until Node.js has had the chance to report the rejection, without handling it. */
 async function untilReported(hasSettled: () => boolean): Promise<void> {
@@ -120,6 +123,43 @@ describe.each(ENGINES)('a write that is not awaited yet, on $name', (engine) => 
       driverError: { code: 'TIMEOUT' },
     });
     expect(reported).toEqual([]);
+  });
+
+  it('runs again after another library has restored process.emit()', async () => {
+    for (const code of ['a', 'b']) {
+      const interfere = interference(other);
+      await source.optimisticTransaction(async (manager) => {
+        await balanceOf(manager);
+        await interfere();
+        await awaitLate(() => insert(manager, code));
+      });
+      process.emit = EMIT;
+    }
+    expect([await codesOf(source), reported]).toEqual([['a', 'b'], []]);
+  });
+
+  it('still reports an unrelated error of code that a discarded attempt has started', async () => {
+    const interfere = interference(other);
+    const [start, attempts] = [[], []];
+    await source.optimisticTransaction(async (manager) => {
+      await balanceOf(manager);
+      await interfere();
+      attempts.push(
+        new Promise((resolve) => start.push(resolve)).then(
+          () => void Promise.reject(new TypeError('late')),
+        ),
+      );
+      await insert(manager, 'a');
+    });
+    const later = performance.now() + 60_000;
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(later);
+    onTestFinished(() => clock.mockRestore());
+    await source.transaction(async () => {
+      start[0]();
+      await attempts[0];
+      await turn();
+    });
+    expect(reported).toMatchObject([{ message: 'late' }]);
   });
 
   it('still reports its own error, as in transaction()', async () => {

@@ -6,8 +6,15 @@
  * every other rejection too, and the application's own listeners could still exit. So this wraps `process.emit()`.
  */
 
-/** @param isExpected is called in the asynchronous context of the promise. It stays in effect for good. */
+let wrapper: unknown;
+
+/**
+ * Call it before each rejection, because other libraries replace `process.emit()` too.
+ *
+ * @param isExpected is called in the asynchronous context of the promise. It must be the same in every call.
+ */
 export function ignoreRejections(isExpected: (reason: unknown) => boolean): void {
+  if (process.emit === wrapper) return;
   const ignored = new WeakSet<object>();
   const { emit } = process;
   const isIgnored = ([event, first, promise]: readonly unknown[]): boolean => {
@@ -18,7 +25,8 @@ export function ignoreRejections(isExpected: (reason: unknown) => boolean): void
     ignored.add(promise);
     return true;
   };
-  Reflect.set(process, 'emit', function (this: unknown, ...args: unknown[]): unknown {
+  wrapper = function (this: unknown, ...args: unknown[]): unknown {
     return isIgnored(args) || Reflect.apply(emit, this, args);
-  });
+  };
+  Reflect.set(process, 'emit', wrapper);
 }

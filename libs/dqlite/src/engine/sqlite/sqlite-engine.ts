@@ -129,10 +129,18 @@ export class SqliteEngine implements SqlEngine {
     return this.withConnection(writes, options, (it) => it.batch(copies, options));
   }
 
-  async *stream(
+  stream(
     sql: string,
     parameters: readonly SqlParameter[] = [],
     options: SqlCallOptions = {},
+  ): AsyncGenerator<SqlRow, void, undefined> {
+    return this.rowsOf(sql, copyParameters(parameters), options);
+  }
+
+  private async *rowsOf(
+    sql: string,
+    parameters: readonly SqlParameter[],
+    options: SqlCallOptions,
   ): AsyncGenerator<SqlRow, void, undefined> {
     const connection = await this.acquire({ ...options, use: 'stream' });
     try {

@@ -3,12 +3,18 @@
  * conflict, a failed wait for the lock, or a failed statement of `writes.add()`. The call retries or reports those
  * failures itself, so they must not end the process if the callback has not awaited the statement yet.
  */
+import { TypeORMError } from 'typeorm';
 import { ignoreRejections } from '../../compat/node/unhandled-rejections.js';
 import type { SqlConnection } from '../../engine/engine.js';
+import { isDqliteError } from '../../errors/index.js';
+import { performance } from '../../timers.js';
 import { type TransactionScope, transactionScopes } from '../transaction-scope.js';
 
-const expected = new WeakSet<Error | SqlConnection>();
-let isInstalled = false;
+/** How long after an attempt was discarded the application's own errors count as its consequence, in milliseconds. */
+const OWN_ERRORS_MS = 5000;
+
+/** When each source was recorded, on the `performance.now()` clock. */
+const expected = new WeakMap<Error | SqlConnection, number>();
 
 /**
  * Ignores the unhandled rejections that `source` causes.
@@ -17,10 +23,12 @@ let isInstalled = false;
  * callback has started, which may replace the error with its own, or outlive the attempt.
  */
 export function expectRejections(source: Error | SqlConnection): void {
-  expected.add(source);
-  if (isInstalled) return;
-  isInstalled = true;
-  ignoreRejections((reason) => hasExpectedCause(reason, new Set()) || isInDiscardedAttempt());
+  expected.set(source, performance.now());
+  ignoreRejections(isExpected);
+}
+
+function isExpected(reason: unknown): boolean {
+  return hasExpectedCause(reason, new Set()) || isInDiscardedAttempt(reason);
 }
 
 function hasExpectedCause(error: unknown, seen: Set<Error>): boolean {
@@ -31,8 +39,12 @@ function hasExpectedCause(error: unknown, seen: Set<Error>): boolean {
   return expected.has(error) || causes.some((cause) => hasExpectedCause(cause, seen));
 }
 
-function isInDiscardedAttempt(): boolean {
-  const isDiscarded = ({ level }: TransactionScope): boolean =>
-    level !== undefined && expected.has(level.connection);
+/** A callback can also start unrelated work, such as a timer, whose errors must not stay hidden. */
+function isInDiscardedAttempt(reason: unknown): boolean {
+  const isOfDatabase = reason instanceof TypeORMError || isDqliteError(reason);
+  const isDiscarded = ({ level }: TransactionScope): boolean => {
+    const at = level && expected.get(level.connection);
+    return at !== undefined && (isOfDatabase || performance.now() - at < OWN_ERRORS_MS);
+  };
   return transactionScopes.findAfterEnd(isDiscarded) !== undefined;
 }
