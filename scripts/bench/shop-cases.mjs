@@ -65,15 +65,18 @@ async function measureRows({ network, clients, own, baseline }, options) {
   const warmRoutes = new Set();
   const results = [];
   for (const row of ROWS.filter((entry) => rows.includes(entry.row))) {
-    const { operation, consistency, workers = CLIENTS } = row;
-    for (const shop of [own, baseline]) await shop?.setConsistency?.(consistency);
+    const { operation, workers = CLIENTS } = row;
     const cases = [];
     for (const shop of shops) {
-      for (const { title, path } of routesOf(row, shop.name)) {
+      for (const { title, path, consistency } of routesOf(row, shop.name)) {
         const route = title + path.split('?')[0];
+        const load = async (request, settings) => {
+          await shop.setConsistency?.(consistency);
+          return shop.load(request, settings);
+        };
         if (!warmRoutes.has(route)) {
           const warmUp = { workers: CLIENTS, durationMs: warmUpMs };
-          await shop.load({ ...row, path, onlyOn: undefined }, warmUp);
+          await load({ ...row, path, onlyOn: undefined }, warmUp);
           warmRoutes.add(route);
         }
         const name = `${title}, ${network}`;
@@ -81,7 +84,7 @@ async function measureRows({ network, clients, own, baseline }, options) {
           name,
           comparedWith: name === comparedWith ? undefined : comparedWith,
           operation,
-          run: () => shop.load({ ...row, path }, { workers, durationMs }),
+          run: () => load({ ...row, path }, { workers, durationMs }),
         });
       }
     }
@@ -98,13 +101,14 @@ async function measureRows({ network, clients, own, baseline }, options) {
  * @param {import('./shop-subjects.mjs').Shop} shop
  * @param {ReturnType<typeof startChild>} clients
  */
-export async function openShop({ name, listeners, pids, call }, clients) {
+export async function openShop({ name, listeners, pids, call, setConsistency }, clients) {
   await call('fill');
   const before = await call('totals');
   let acknowledged = 0;
   let failed = 0;
   return {
     name,
+    setConsistency,
     async load(
       { path, isPost, isPurchase, onlyOn, at = listeners[onlyOn] ?? listeners, readers },
       load,

@@ -5,7 +5,7 @@
  * @property {string} row the name for `--rows`
  * @property {string} operation
  * @property {string} path the route that both shops serve
- * @property {{shop: string, label: string, path: string}[]} [variants] further routes, which only one shop serves
+ * @property {{shop: string, label: string, path: string, consistency?: 'leader'}[]} [variants] further routes, which only one shop serves
  * @property {string} [query] the query string for all routes
  * @property {'local'} [consistency] the default of the members' data sources
  * @property {boolean} [isPost]
@@ -19,6 +19,7 @@ const PURCHASE = { isPost: true, isPurchase: true };
 const OPTIMISTIC = { shop: 'cluster', label: 'optimistic', path: '/shop/buy-optimistic' };
 const UNSHARED = { label: 'unshared', path: '/shop/buy-unshared' };
 const BUY = { path: '/shop/buy', ...PURCHASE, variants: [OPTIMISTIC] };
+const READ_LEADER = { shop: 'cluster', label: 'leader', path: '/shop/read', consistency: 'leader' };
 const READ_LOCAL = {
   path: '/shop/read',
   consistency: 'local',
@@ -27,7 +28,7 @@ const READ_LOCAL = {
 
 /** @type {readonly Row[]} */
 export const ROWS = [
-  { row: 'read', operation: 'read', path: '/shop/read' },
+  { row: 'read', operation: 'read', path: '/shop/read', variants: [READ_LEADER] },
   { row: 'local', operation: 'local read', ...READ_LOCAL },
   { row: 'local', operation: 'local read on follower', ...READ_LOCAL, workers: 1, onlyOn: 1 },
   { row: 'save', operation: 'save()', path: '/shop/rename', isPost: true },
@@ -55,12 +56,16 @@ export const ROW_NAMES = [...new Set(ROWS.map(({ row }) => row))];
 /**
  * @param {Row} row
  * @param {string} shop the name of a shop
- * @returns {{title: string, path: string}[]} the routes of the row that this shop serves
+ * @returns {{title: string, path: string, consistency?: string}[]} the routes of the row that this shop serves
  */
-export function routesOf({ path, variants = [], query = '' }, shop) {
+export function routesOf({ path, consistency, variants = [], query = '' }, shop) {
   const own = variants.filter((variant) => variant.shop === shop);
   return [
-    { title: shop, path: path + query },
-    ...own.map((variant) => ({ title: `${shop}, ${variant.label}`, path: variant.path + query })),
+    { title: shop, path: path + query, consistency },
+    ...own.map((variant) => ({
+      title: `${shop}, ${variant.label}`,
+      path: variant.path + query,
+      consistency: variant.consistency ?? consistency,
+    })),
   ];
 }

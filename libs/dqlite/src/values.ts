@@ -54,7 +54,7 @@ export function copyParameter(value: unknown): unknown {
 
 /** Copies the parameters of a statement that may have to wait. */
 export function copyParameters<T>(parameters: readonly T[]): T[] {
-  return Array.from(parameters, (value) => copyParameter(value));
+  return [...parameters].map((value) => copyParameter(value));
 }
 
 /**

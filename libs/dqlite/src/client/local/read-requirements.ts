@@ -51,5 +51,6 @@ export class ReadRequirements {
 /** The higher term, and the higher index with the term of its entry. */
 function later(a: Position, b: Position): Position {
   const isAhead = b.index > a.index || (b.index === a.index && a.entryTerm === 0);
-  return { ...(isAhead ? b : a), term: Math.max(a.term, b.term) };
+  const [ahead, { term }] = isAhead ? [b, a] : [a, b];
+  return ahead.term >= term ? ahead : { ...ahead, term };
 }

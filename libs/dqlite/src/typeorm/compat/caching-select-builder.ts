@@ -26,7 +26,7 @@ import {
 } from 'typeorm';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { describeShape } from './find-shape.js';
-import { areFindMethodsOriginal } from './find-methods.js';
+import { areFindMethodsOriginal, hasOwnFindMethod } from './find-methods.js';
 import { RecordedFind } from './recorded-find.js';
 import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { mainAliasOf } from './single-row-find.js';
@@ -110,8 +110,8 @@ export class CachingSelectQueryBuilder<
   }
 
   override setFindOptions(options: FindManyOptions<Entity>): this {
-    const shape =
-      this.state === 'new' && areFindMethodsOriginal(this) ? this.shapeOf(options) : undefined;
+    const mayDefer = this.state === 'new' && areFindMethodsOriginal() && !hasOwnFindMethod(this);
+    const shape = mayDefer ? this.shapeOf(options) : undefined;
     this.becomeOrdinary();
     if (shape === undefined) return super.setFindOptions(options);
     const { where, skip, take } = options;
@@ -200,7 +200,7 @@ export class CachingSelectQueryBuilder<
 
   private recordedFind(): RecordedFind | undefined {
     const { state, map, dataSource, queryRunner } = this;
-    if (typeof state !== 'object' || !areFindMethodsOriginal(this)) return undefined;
+    if (typeof state !== 'object' || hasOwnFindMethod(this)) return undefined;
     const { cache, isolateWhereStatements } = dataSource.options;
     if (typeof cache === 'object' && cache.alwaysEnabled) return undefined;
     const { shape, condition, skip, take } = state;

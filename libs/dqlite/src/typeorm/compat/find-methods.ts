@@ -33,14 +33,15 @@ const ORIGINALS = FIND_METHODS.map((name) => {
   return new RegExp(`^(?:async )?${name}\\(`).test(String(method)) && method;
 });
 
-/** A wrapper of these on one builder still runs, because a cached find begins in them. */
-const ENTRY_POINTS = new Set(['getMany', 'getOne']);
+/** A wrapper of `getMany()` or `getOne()` on one builder still runs, because a cached find begins there. */
+const SKIPPED = new Set(FIND_METHODS.filter((name) => name !== 'getMany' && name !== 'getOne'));
 
-export function areFindMethodsOriginal(builder: object): boolean {
-  return FIND_METHODS.every(
-    (name, at) =>
-      methodOf(name) === ORIGINALS[at] && (!Object.hasOwn(builder, name) || ENTRY_POINTS.has(name)),
-  );
+export function areFindMethodsOriginal(): boolean {
+  return FIND_METHODS.every((name, at) => methodOf(name) === ORIGINALS[at]);
+}
+
+export function hasOwnFindMethod(builder: object): boolean {
+  return Object.keys(builder).some((name) => SKIPPED.has(name));
 }
 
 function methodOf(name: string): unknown {
