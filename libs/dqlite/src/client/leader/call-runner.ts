@@ -102,7 +102,9 @@ export class CallRunner {
     const { pool, local, terms } = this.#deps;
     const ticket = terms.begin();
     const isLinearizable = read === undefined && options?.consistency !== 'leader';
-    if (isLinearizable && !statement.writes) terms.askEarly(ticket);
+    // Reads that wait for a connection share the request that the first of them sends after its response.
+    const isQueued = pool.slots.of('statement').isFull;
+    if (isLinearizable && !statement.writes && !isQueued) terms.askEarly(ticket);
     const use = (pooled: PooledConnection): void => {
       const { connection } = pooled;
       const { progress } = connection;
