@@ -60,6 +60,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'broken_links',
   'lagging',
   'write_load',
+  'connections_held_by',
 ];
 
 const WITHHELD_ERROR = 'The error is withheld, because it may contain application data';
