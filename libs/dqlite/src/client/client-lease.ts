@@ -177,28 +177,28 @@ export class ClientLease {
   /** Runs one statement that returns no rows. */
   async exec(
     sql: string,
-    given: readonly SqlParameter[] = [],
+    parameters: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<ExecResult> {
-    const parameters = copyParameters(given);
+    const values = copyParameters(parameters);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
     return this.#runAnywhere(statement, deadline, options, (session) =>
-      session.exec(statement, parameters, deadline),
+      session.exec(statement, values, deadline),
     );
   }
 
   /** Runs one statement and collects its rows. */
   async query(
     sql: string,
-    given: readonly SqlParameter[] = [],
+    parameters: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<QueryResult> {
-    const parameters = copyParameters(given);
+    const values = copyParameters(parameters);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
     return this.#runAnywhere(statement, deadline, options, (session) =>
-      session.query(statement, parameters, deadline),
+      session.query(statement, values, deadline),
     );
   }
 

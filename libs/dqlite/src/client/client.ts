@@ -168,18 +168,18 @@ export class DqliteClient {
    */
   async exec(
     sql: string,
-    given: readonly SqlParameter[] = [],
+    parameters: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<ExecResult> {
-    const parameters = copyParameters(given);
+    const values = copyParameters(parameters);
     const statements = classifyAll(sql);
-    if (statements.length > 1) return this.#script(statements, parameters, options);
+    if (statements.length > 1) return this.#script(statements, values, options);
     // If `sql` contains no statement, classify() throws.
     const statement = statements[0] ?? classify(sql);
     const deadline = this.#deadline(options);
     if (this.#usesGroupCommit && GroupCommit.accepts(statement)) {
       this.#checkOpen();
-      const steps: Sequence = [{ statement, parameters }];
+      const steps: Sequence = [{ statement, parameters: values }];
       const [result = EMPTY_RESULT] = await this.#group.exec({
         statement,
         steps,
@@ -193,18 +193,18 @@ export class DqliteClient {
       deadline,
       options,
       send: (session, receiver) =>
-        session.fastPath.tryExec(statement, parameters, deadline, receiver) ||
-        void session.exec(statement, parameters, deadline).then(receiver.done, receiver.failed),
+        session.fastPath.tryExec(statement, values, deadline, receiver) ||
+        void session.exec(statement, values, deadline).then(receiver.done, receiver.failed),
     });
   }
 
   /** Runs one statement in its own transaction and returns its rows. */
   async query(
     sql: string,
-    given: readonly SqlParameter[] = [],
+    parameters: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): Promise<QueryResult> {
-    const parameters = copyParameters(given);
+    const values = copyParameters(parameters);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
     return this.#run({
@@ -213,8 +213,8 @@ export class DqliteClient {
       options,
       read: statement.kind === 'read' ? localRead(options, deadline) : undefined,
       send: (session, receiver) =>
-        session.fastPath.tryQuery(statement, parameters, deadline, receiver) ||
-        void session.query(statement, parameters, deadline).then(receiver.done, receiver.failed),
+        session.fastPath.tryQuery(statement, values, deadline, receiver) ||
+        void session.query(statement, values, deadline).then(receiver.done, receiver.failed),
     });
   }
 

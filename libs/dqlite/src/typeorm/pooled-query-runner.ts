@@ -150,12 +150,12 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   override async stream(
     sql: string,
-    given: unknown[] = [],
+    parameters: unknown[] = [],
     onEnd?: () => unknown,
     onError?: (error: Error) => unknown,
   ): Promise<RowStream> {
     this.assertNotReleased();
-    const parameters = copyValues(sql, given);
+    const values = copyValues(sql, parameters);
     // Take the lock before the stream exists, because an `error` event without a listener would end the process.
     const locking = this.takeLock?.() ?? lockOptimisticCaller(this, true);
     if (locking) await locking;
@@ -163,17 +163,17 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const createdIn = this.levelOfRead();
     // Read the option now, because a handler's scope has ended by the time that its response reads the stream.
     const consistency = consistencyOf(currentOptions());
-    this.dataSource.logger.logQuery(sql, parameters, this);
-    const rows = this.withQueryErrors(sql, parameters, () => {
+    this.dataSource.logger.logQuery(sql, values, this);
+    const rows = this.withQueryErrors(sql, values, () => {
       const options = this.readOptions({ ...currentOptions(), ...consistency });
       const open = (definitions?: Definitions): AsyncIterable<SqlRow> => {
-        const sent = this.toEngineStatement(sql, parameters, definitions);
+        const sent = this.toEngineStatement(sql, values, definitions);
         return executor.stream(sent.sql, sent.parameters, options);
       };
       async function* openWithDefinitions(): AsyncGenerator<SqlRow> {
         yield* open((await executor.run(DEFINITIONS, [], options)).rows);
       }
-      const source = this.needsDefinitions(sql, parameters) ? openWithDefinitions() : open();
+      const source = this.needsDefinitions(sql, values) ? openWithDefinitions() : open();
       // The statement starts with the first read, which may come from a nested transaction.
       const readIn = this.levelOfRead();
       const level = readIn?.isWithin(createdIn) ? readIn : (createdIn ?? readIn);

@@ -79,12 +79,12 @@ export class SqliteConnection implements SqlConnection {
 
   async run(
     sql: string,
-    given: readonly SqlParameter[] = [],
+    parameters: readonly SqlParameter[] = [],
     options: SqlCallOptions = {},
   ): Promise<SqlResult> {
-    const parameters = copyParameters(given);
+    const values = copyParameters(parameters);
     checkRunOptions(options);
-    const statement = new BoundStatement(sql, parameters);
+    const statement = new BoundStatement(sql, values);
     const { kind, beginMode } = statement.parsed;
     if (this.state !== 'ended' || kind !== 'rollback') this.assertUsable();
     if (kind === 'begin')

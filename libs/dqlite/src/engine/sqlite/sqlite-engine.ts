@@ -112,12 +112,12 @@ export class SqliteEngine implements SqlEngine {
 
   async run(
     sql: string,
-    given: readonly SqlParameter[] = [],
+    parameters: readonly SqlParameter[] = [],
     options: SqlCallOptions = {},
   ): Promise<SqlResult> {
-    const parameters = copyParameters(given);
+    const values = copyParameters(parameters);
     const { writes } = classify(sql);
-    return this.withConnection(writes, options, (it) => it.run(sql, parameters, options));
+    return this.withConnection(writes, options, (it) => it.run(sql, values, options));
   }
 
   async batch(
