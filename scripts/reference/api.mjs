@@ -16,7 +16,7 @@ export async function apiReports(root) {
     entries.map(({ types }) => types),
     {
       module: ts.ModuleKind.NodeNext,
-      target: ts.ScriptTarget.ES2023,
+      target: ts.ScriptTarget.ES2025,
       strict: true,
       skipLibCheck: true,
       noEmit: true,

@@ -9,8 +9,8 @@ import { ProcessGroups } from '../support/process-group.js';
 import { REPOSITORY } from '../support/programs.js';
 
 const COMPILER_OPTIONS = {
-  target: 'ES2023',
-  lib: ['ES2023', 'ESNext.Disposable'],
+  target: 'ES2025',
+  lib: ['ES2025', 'ESNext.Disposable'],
   module: 'NodeNext',
   types: ['node'],
   strict: true,

@@ -3,7 +3,7 @@
  * longer search, run `FUZZ_SEED=1 FUZZ_RUNS=8 npm test -- test/ported/differential`.
  */
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Aspect, aspectsOf, CALLS } from './calls.fixture.js';
 import { COLUMNS } from './columns.fixture.js';
@@ -70,7 +70,7 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
     }
 
     const stored: unknown[] = [null];
-    for (const value of [...usual, ...(random ? fc.sample(random, 5) : [])]) {
+    for (const value of [...usual, ...(random ? await fc.sample(random, { numRuns: 5 }) : [])]) {
       if (await comparison.stores(value)) stored.push(value);
     }
     expect(stored.length).toBeGreaterThan(2);
@@ -99,10 +99,10 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
         const seed = seedFor(server + zone + title + call[0]);
         const numRuns = Math.floor(RUNS + seed / 2 ** 32);
         await fc.assert(
-          fc.asyncProperty(rows, fc.tuple(operand, operand), ANY_PLACE, (...input) =>
-            check(aspect, call, ...input),
+          fc.property(rows, fc.tuple(operand, operand), ANY_PLACE, (loaded, operands, place) =>
+            check(aspect, call, loaded, operands, place),
           ),
-          { numRuns, seed, unbiased: true },
+          { numRuns, seed, plugins: [fc.unbiased()] },
         );
       }
     }

@@ -1,5 +1,5 @@
 /** ROUND(), casts to text and the other SQL that `portedFrom` rewrites give the result of the real database. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Like } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { type Options, PRICE } from './columns.fixture.js';
@@ -79,7 +79,10 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
   const text = (sql: string): string => `CAST(${sql} AS ${isPostgres ? 'text' : 'char'})`;
   const concat = (...values: string[]): string =>
     isPostgres ? values.join(' || ') : `CONCAT(${values.join()})`;
-  const rowsOf = (values: fc.Arbitrary<unknown>): unknown[] => [null, ...fc.sample(values, ROWS)];
+  const rowsOf = async (values: fc.Arbitrary<unknown>) => [
+    null,
+    ...(await fc.sample(values, { numRuns: ROWS })),
+  ];
   const decimal = (precision: number, scale: number): Options => ({ ...PRICE, precision, scale });
 
   it.each([
@@ -88,7 +91,7 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
     [decimal(20, 8), halves(11, 3)],
   ])('rounds decimals of %j', async (column, values) => {
     await using on = await open(column, false);
-    const rows = ['10.50', '-10.50', '1000000.05', ...rowsOf(values)];
+    const rows = ['10.50', '-10.50', '1000000.05', ...(await rowsOf(values))];
     const products = ['i.v', 'i.v * 1.19', 'i.v * 19 / 100', 'i.v / 2', 'i.v - i.v * 0.95'];
     for (const value of products) {
       for (const digits of [1, 2, -1]) {
@@ -120,7 +123,7 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
       );
       return [equal, await numbers(t, 'ROUND(i.v * 0.19, 2)')];
     };
-    expect(await differences(on, ['10.50', ...rowsOf(halves(4, 2))], stored)).toEqual([]);
+    expect(await differences(on, ['10.50', ...(await rowsOf(halves(4, 2)))], stored)).toEqual([]);
   });
 
   const PRINTED: [Options, fc.Arbitrary<unknown>][] = [
@@ -145,7 +148,7 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
 
   it.each(PRINTED)('prints %j', async (column, values) => {
     await using on = await open(column, false);
-    const rows = rowsOf(values);
+    const rows = await rowsOf(values);
     expect(await differences(on, rows, select, text('i.v'))).toEqual([]);
     expect(
       await differences(on, rows, select, `CAST(i.v AS ${isPostgres ? 'varchar' : 'char'}(4))`),
@@ -160,7 +163,7 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
     'concatenates %j',
     async (column, values) => {
       await using on = await open(column, false);
-      const rows = rowsOf(values);
+      const rows = await rowsOf(values);
       expect(await differences(on, rows, select, concat("'<'", 'i.v', "'>'"))).toEqual([]);
       const search = `${text('i.v')} LIKE ${concat("'%'", ':a')}`;
       expect(await differences(on, rows, where, search, '0')).toEqual([]);
@@ -169,14 +172,14 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
 
   it.each(isPostgres ? [] : PRINTED)('searches %j without a cast', async (column, values) => {
     await using on = await open(column, false);
-    const rows = rowsOf(values);
+    const rows = await rowsOf(values);
     expect(await differences(on, rows, where, 'i.v LIKE :a', '%0')).toEqual([]);
     expect(await differences(on, rows, (t) => t.find(Like('%0')))).toEqual([]);
   });
 
   it('prints computed decimals', async () => {
     await using on = await open(PRICE, false);
-    const rows = rowsOf(halves(6, 2));
+    const rows = await rowsOf(halves(6, 2));
     for (const value of [
       'i.v * 3',
       'i.v - 0.1 - 0.2',
@@ -191,7 +194,11 @@ describe.skipIf(!SERVERS_ARE_INSTALLED).each([
 
   it('uses the local day of a timestamp, and accepts the usual substitutes for NULL', async () => {
     await using on = await open({ type: Date, precision: 3 }, false);
-    const rows = [new Date('2026-02-28T23:30Z'), new Date('2026-03-01T01:00Z'), ...rowsOf(TIMES)];
+    const rows = [
+      new Date('2026-02-28T23:30Z'),
+      new Date('2026-03-01T01:00Z'),
+      ...(await rowsOf(TIMES)),
+    ];
     expect(await differences(on, rows, select, text('DATE(i.v)'))).toEqual([]);
     expect(await differences(on, rows, select, text('CURRENT_DATE'))).toEqual([]);
     expect(await differences(on, rows, where, 'i.v >= (SELECT s.day FROM sample s)')).toEqual([]);

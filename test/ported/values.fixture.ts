@@ -1,5 +1,5 @@
 /** Values for each kind of column, in the spellings in which they arrive from code, JSON and query strings. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export interface Values {
   /** We must accept these wherever the real database does. */

@@ -5,7 +5,7 @@ import { readFile, readdir } from 'node:fs/promises';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { DaemonCluster } from '../support/cluster.js';
@@ -100,7 +100,7 @@ describe('a member that receives invalid input', () => {
   it('returns a clear error, never an internal one, and changes nothing', async () => {
     const before = await fingerprint(member);
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...withBody), body, async ([method, path], sent) => {
+      fc.property(fc.constantFrom(...withBody), body, async ([method, path], sent) => {
         fc.pre(path !== '/1.0/items' || !VALID_ITEM.test(sent));
         await expectClear(member, method, path, sent);
       }),
@@ -116,7 +116,7 @@ describe('a member that receives invalid input', () => {
       fc.constantFrom('nobody', '%2e%2e', '..%2f..', '%00', '%ff', 'a%2fb', '%', 'a%z'),
     );
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...withName), name, async ([method, path], given) => {
+      fc.property(fc.constantFrom(...withName), name, async ([method, path], given) => {
         await expectClear(member, method, `${path}${given}`, '');
       }),
       { numRuns: RUNS },

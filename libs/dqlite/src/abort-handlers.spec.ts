@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { scheduler } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { addAbortHandler, removeAbortHandler } from './abort-handlers.js';
 import { anySignal } from './any-signal.js';
@@ -11,7 +11,7 @@ import { untilAbort } from './until-abort.js';
 
 const listenersOf = (signal: AbortSignal) => getEventListeners(signal, 'abort').length;
 
-it('calls the handlers that the signal would call as listeners, in the same order', () => {
+it('calls the handlers that the signal would call as listeners, in the same order', async () => {
   const step = fc.tuple(fc.constantFrom('add', 'remove', 'abort'), fc.nat(3));
   const run = (steps, add, remove) => {
     const controller = new AbortController();
@@ -27,7 +27,7 @@ it('calls the handlers that the signal would call as listeners, in the same orde
     }
     return calls;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       expect(run(steps, addAbortHandler, removeAbortHandler)).toEqual(
         run(

@@ -1,6 +1,6 @@
 import { getEventListeners, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { anySignal } from './any-signal.js';
 import { collectGarbage } from './garbage.fixture.js';
@@ -8,7 +8,7 @@ import { collectGarbage } from './garbage.fixture.js';
 const listenersOf = (signal: AbortSignal) => getEventListeners(signal, 'abort').length;
 
 describe('a combined signal', () => {
-  it('has the state, the reason and the number of events that AbortSignal.any() gives', () => {
+  it('has the state, the reason and the number of events that AbortSignal.any() gives', async () => {
     const step = fc.oneof(fc.nat(3), fc.array(fc.nat(20), { maxLength: 3 }));
     const run = (steps: (number | number[])[], combine: (all: AbortSignal[]) => AbortSignal) => {
       const controllers = Array.from({ length: 4 }, () => new AbortController());
@@ -25,7 +25,7 @@ describe('a combined signal', () => {
       }
       return [signals.map(({ aborted, reason }) => [aborted, reason]), events.toSorted()];
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 15 }), (steps) => {
         expect(run(steps, (all) => anySignal(...all, undefined))).toEqual(
           run(steps, (all) => AbortSignal.any(all)),

@@ -1,18 +1,20 @@
 /** Records spans with OpenTelemetry's SDK. */
 import { context, propagation, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import {
   InMemorySpanExporter,
-  NodeTracerProvider,
   SimpleSpanProcessor,
+  TracerProvider,
   type ReadableSpan,
-} from '@opentelemetry/sdk-trace-node';
+} from '@opentelemetry/sdk-trace';
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 
 /** Registers the SDK for the enclosing `describe`. Each test starts without spans. */
 export function recordSpans() {
   const exporter = new InMemorySpanExporter();
   const started: ReadableSpan[] = [];
-  const starts = new SimpleSpanProcessor(exporter);
+  const starts = new SimpleSpanProcessor({ exporter });
   /** The callback in which the processor throws for the framework's spans. */
   let failing: string | undefined;
   const call = (callback: string, span: ReadableSpan) => {
@@ -23,7 +25,11 @@ export function recordSpans() {
     started.push(span);
   };
   starts.onEnd = (span) => call('onEnd', span);
-  beforeAll(() => new NodeTracerProvider({ spanProcessors: [starts] }).register());
+  beforeAll(() => {
+    context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+    propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+    trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [starts] }));
+  });
   beforeEach(() => {
     started.splice(0);
     failing = undefined;

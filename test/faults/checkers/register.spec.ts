@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { linearizability } from './linearizability.js';
 import {
@@ -131,8 +131,8 @@ describe('the search', () => {
       });
     });
 
-  it('accepts every history of a real register, with any overlap', () => {
-    fc.assert(
+  it('accepts every history of a real register, with any overlap', async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         expect(checkRegisters(history).violations).toEqual([]);
       }),
@@ -140,8 +140,8 @@ describe('the search', () => {
     );
   });
 
-  it('finds a value that was never written in any such history', () => {
-    fc.assert(
+  it('finds a value that was never written in any such history', async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const invented = ok(0, 1000, read, 99);
         expect(checkRegisters([...history, invented]).violations).toHaveLength(1);

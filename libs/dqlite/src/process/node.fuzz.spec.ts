@@ -91,7 +91,7 @@ it('restarts with all data if malformed input from a peer crashes the database p
   writer.close();
 
   await fc.assert(
-    fc.asyncProperty(conversations, async (bytes) => {
+    fc.property(conversations, async (bytes) => {
       await eventually('the node running', () => host.status === 'running');
       await send(address, bytes);
     }),

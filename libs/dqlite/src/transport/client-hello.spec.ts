@@ -91,8 +91,8 @@ describe('ClientHelloReader', () => {
     expect(feed([plain])).toEqual({ alpn: [], head: plain });
   });
 
-  it('handles any split into segments and records', () => {
-    fc.assert(
+  it('handles any split into segments and records', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat({ max: offering.length }), { maxLength: 8 }),
         fc.integer({ min: 1, max: 600 }),
@@ -112,16 +112,16 @@ describe('ClientHelloReader', () => {
     expect(feed([more])?.head).toEqual(more);
   });
 
-  it('waits for the rest of an incomplete ClientHello', () => {
-    fc.assert(
+  it('waits for the rest of an incomplete ClientHello', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: offering.length - 1 }), (length) => {
         expect(feed([offering.subarray(0, length)])).toBeUndefined();
       }),
     );
   });
 
-  it('never throws or reports our protocol for random bytes', () => {
-    fc.assert(
+  it('never throws or reports our protocol for random bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 10 }), (segments) => {
         const hello = feed(segments.map((segment) => Buffer.from(segment)));
         expect(hello?.alpn ?? []).not.toContain(PROTOCOLS[0]);
@@ -129,8 +129,8 @@ describe('ClientHelloReader', () => {
     );
   });
 
-  it('survives a ClientHello with any byte changed', () => {
-    fc.assert(
+  it('survives a ClientHello with any byte changed', async () => {
+    await fc.assert(
       fc.property(
         fc.nat({ max: offering.length - 1 }),
         fc.integer({ min: 0, max: 255 }),

@@ -1,6 +1,6 @@
 /** The first bytes of a connection, from an unauthenticated client or from a peer that we dial. */
 import { X509Certificate } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutated } from '../../test/fuzz/mutated.fixture.js';
 import { Trust } from '../process/peers/trust.js';
@@ -47,9 +47,9 @@ function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
 const hello = helloOf([DQLITE_ALPN, 'http/1.1']);
 
 describe('a malformed ClientHello', () => {
-  it('is returned with all its bytes, is incomplete, or is rejected as too long', () => {
+  it('is returned with all its bytes, is incomplete, or is rejected as too long', async () => {
     expect(new ClientHelloReader().push(hello)?.alpn).toEqual([DQLITE_ALPN, 'http/1.1']);
-    fc.assert(
+    await fc.assert(
       fc.property(mutated([hello]), fc.array(fc.nat(), { maxLength: 5 }), (bytes, places) => {
         const reader = new ClientHelloReader(MAX_HELLO);
         let sent = Buffer.alloc(0);
@@ -75,9 +75,9 @@ describe('a malformed ClientHello', () => {
 });
 
 describe('a malformed upgrade response', () => {
-  it('is accepted, incomplete or rejected, and is never read without limit', () => {
+  it('is accepted, incomplete or rejected, and is never read without limit', async () => {
     const words = ['HTTP/1.1 ', '101', '200', '426', '\r\n\r\n', 'Upgrade: dqlite\r\n'];
-    fc.assert(
+    await fc.assert(
       fc.property(mutated([UPGRADE_ACCEPTED], words), (bytes) => {
         let length: number | undefined;
         try {
@@ -100,7 +100,7 @@ describe('a malformed upgrade response', () => {
 });
 
 describe('a modified certificate', () => {
-  it('is trusted only if it is identical to a trusted certificate', () => {
+  it('is trusted only if it is identical to a trusted certificate', async () => {
     const own = selfSigned('own.test');
     const peer = selfSigned('peer.test');
     const trust = new Trust({
@@ -111,7 +111,7 @@ describe('a modified certificate', () => {
     });
     const der = new X509Certificate(peer.certificate).raw;
     const edited = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(edited, (edits) => {
         const copy = Buffer.from(der);
         for (const [at, byte] of edits) copy[at % copy.length] = byte;

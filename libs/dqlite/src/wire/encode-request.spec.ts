@@ -72,8 +72,8 @@ function bound(value: SqlParameter): unknown {
 }
 
 describe('encodeRequest', () => {
-  it('writes what the server reads, in whole words, for every request', () => {
-    fc.assert(
+  it('writes what the server reads, in whole words, for every request', async () => {
+    await fc.assert(
       fc.property(request, (sent) => {
         const bytes = encodeRequest(sent);
         const { frameBytes, ...read } = readRequest(bytes);

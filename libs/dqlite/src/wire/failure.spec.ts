@@ -16,13 +16,13 @@ describe('parseFailure', () => {
     });
   });
 
-  it('finds them after arbitrary rows', () => {
+  it('finds them after arbitrary rows', async () => {
     const value = fc.oneof(
       fc.bigInt({ min: 0n, max: 2n ** 63n - 1n }).map(wireValue.integer),
       fc.double({ noNaN: true }).map(wireValue.float),
       fc.string({ minLength: 1 }).map((text) => wireValue.text(text.replaceAll('\0', '.'))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.array(value, { minLength: 3, maxLength: 3 }), { maxLength: 20 }),
         fc.constantFrom(1n, 5n, 19n, 517n, 10_250n, 10_506n),

@@ -116,8 +116,8 @@ function feed(decoder: FrameDecoder, pieces: Iterable<Buffer>): Response[] | 'ma
 }
 
 describe('FrameDecoder', () => {
-  it('decodes every response with any chunking', () => {
-    fc.assert(
+  it('decodes every response with any chunking', async () => {
+    await fc.assert(
       fc.property(
         fc.array(sample, { minLength: 1, maxLength: 5 }),
         fc.array(fc.integer({ min: 1, max: 64 }), { minLength: 1 }),
@@ -135,8 +135,8 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('throws or waits on random bytes, and buffers no more than it received', () => {
-    fc.assert(
+  it('throws or waits on random bytes, and buffers no more than it received', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 }), (chunks) => {
         const decoder = new FrameDecoder();
         feed(
@@ -151,8 +151,8 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('survives a random body of every type', () => {
-    fc.assert(
+  it('survives a random body of every type', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 12 }),
         fc.array(fc.oneof(fc.nat({ max: 20 }), fc.nat({ max: 2 ** 31 })), {
@@ -173,8 +173,8 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('survives every truncated response', () => {
-    fc.assert(
+  it('survives every truncated response', async () => {
+    await fc.assert(
       fc.property(sample, fc.nat(), ({ bytes }, drop) => {
         const words = (bytes.length - 8) / 8;
         const kept = Buffer.from(bytes.subarray(0, 8 + 8 * (drop % words)));

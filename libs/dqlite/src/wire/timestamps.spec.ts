@@ -27,10 +27,10 @@ describe('parseTimestamp', () => {
     expect(parseTimestamp('tomorrow')).toBe('tomorrow');
   });
 
-  it('reads what formatTimestamp writes', () => {
+  it('reads what formatTimestamp writes', async () => {
     const min = new Date('0000-01-01T00:00:00Z');
     const max = new Date('9999-12-31T23:59:59.999Z');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.date({ min, max, noInvalidDate: true }), (date) => {
         expect(parseTimestamp(formatTimestamp(date))).toEqual(date);
       }),

@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { damageOf } from '../../src/native/damage.js';
 import {
@@ -211,10 +211,10 @@ describe('damage', () => {
     },
   );
 
-  it('is found at any byte before the last write, even with a stale record', () => {
+  it('is found at any byte before the last write, even with a stale record', async () => {
     const directory = copy('stale');
     const headers = [0, 1, 2].map((at) => fc.nat(39).map((byte) => batch(at).start - 8 + byte));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.nat(batch(-1).start - 1), ...headers), (offset) => {
         flipBit(openSegment(directory), offset);
         const damage = assessDamage(directory);
@@ -258,9 +258,9 @@ describe('damage', () => {
 });
 
 describe('a crash', () => {
-  it('can tear any sectors of a write of several batches', () => {
+  it('can tear any sectors of a write of several batches', async () => {
     const sectors = fc.array(fc.tuple(fc.nat(40), fc.constantFrom(0, 1, 0xa5)), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(0, -3), sectors, (position, torn) => {
         const directory = copy('stale');
         restamp(directory, position);

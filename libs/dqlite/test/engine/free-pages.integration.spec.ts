@@ -1,5 +1,5 @@
 /** The engine does not write the pages that a transaction has freed. This compares it with an unpatched SQLite. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { SqliteEngine } from '../../src/engine/sqlite/sqlite-engine.js';
 import { clientOf, numbers, open, startNode } from './nodes.fixture.js';
@@ -51,7 +51,10 @@ it('keeps the same rows as SQLite while pages are freed and reused', async () =>
     expect((await reader.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);
   };
 
-  for (const { steps, cachePages, end } of fc.sample(transaction, { seed: 1, numRuns: 300 })) {
+  for (const { steps, cachePages, end } of await fc.sample(transaction, {
+    seed: 1,
+    numRuns: 300,
+  })) {
     await writer.exec(`PRAGMA cache_size = ${cachePages}`);
     await Promise.all([reference.begin('immediate'), writer.exec('BEGIN IMMEDIATE')]);
     for (const sql of steps.flat()) await Promise.all([reference.run(sql), writer.exec(sql)]);

@@ -1,5 +1,5 @@
 /** Tests the engine's read-only copies, without the client's checks. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Deadline } from '../../src/client/deadline.js';
 import type { DqliteConnection } from '../../src/client/index.js';
@@ -73,7 +73,7 @@ describe('a local copy', () => {
     const begin = fc.constantFrom('BEGIN IMMEDIATE', 'BEGIN IMMEDIATE TRANSACTION shared');
     const steps = fc.tuple(begin, change, fc.nat(readers.length - 1));
 
-    for (const [start, sql, at] of fc.sample(steps, { seed: 1, numRuns: 200 })) {
+    for (const [start, sql, at] of await fc.sample(steps, { seed: 1, numRuns: 200 })) {
       const reader = readers[at];
       expect((await reader.query(CONTENTS)).rows).toEqual(expected.get(reader) ?? []);
       expect((await reader.query('PRAGMA integrity_check')).rows).toEqual([['ok']]);

@@ -1,5 +1,5 @@
 /** Reduces the number of cases for a property whose cases are slow. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** @param share the fraction of the cases that `setup.fixture.ts` sets. At least one case runs. */
 export function casesOf(share: number): { readonly numRuns: number } {

@@ -1,5 +1,5 @@
 /** Generates almost valid input for a parser, by making a few random edits to valid input. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Replaces the bytes at an offset with other bytes. */
 interface Edit {

@@ -7,7 +7,7 @@
  *
  * Add each failing input to the `examples` of its property, which run first.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Cases per property: enough to detect a broken parser, and few enough to run on every change. */
 const CASES = 200;

@@ -1,5 +1,5 @@
 /** Generates lists of query builders, which may share their entities. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type DataSource,
   EntitySchema,

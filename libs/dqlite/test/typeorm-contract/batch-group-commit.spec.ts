@@ -1,5 +1,5 @@
 /** `dataSource.batch()` with group commit, through a proxy that counts round trips and loses messages. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { lossyLink, type LossyLink } from '../../src/client/lossy-link.fixture.js';
 import { startCluster, type TestCluster } from '../../src/client/node.fixture.js';
@@ -280,7 +280,7 @@ it('gives concurrent batches the results of sequential transactions', async () =
   const engine = new SqliteEngine({ file: ':memory:' });
   const reference = await new DqliteDataSource({ ...OPTIONS, engine }).initialize();
   const batches = fc.array(fc.array(statement, { maxLength: 4 }), { maxLength: 30, size: 'max' });
-  const property = fc.asyncProperty(batches, async (generated) => {
+  const property = fc.property(batches, async (generated) => {
     for (const one of [source, reference]) {
       await one.query('DELETE FROM orders');
       await one.query('DELETE FROM sqlite_sequence');

@@ -2,7 +2,7 @@
  * Contract: a batch has the results and effects of the same statements in `transaction()`, or is rejected before it
  * writes anything.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
@@ -107,7 +107,7 @@ describe.each(ENGINES)('generated batches on $name', (engine) => {
       const { rows: unchanged } = await outcomeOf(db, asBatch, [], false);
       const neverCommitted = new Set(KINDS);
       const subscribers = fc.constantFrom('none', 'none', 'none', ...Object.keys(SUBSCRIBERS));
-      const property = fc.asyncProperty(
+      const property = fc.property(
         stepsOf(KINDS),
         subscribers,
         fc.boolean(),

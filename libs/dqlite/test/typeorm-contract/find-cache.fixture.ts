@@ -1,5 +1,5 @@
 /** Generates finds of one shape with different values, for the comparison of the cache with TypeORM's path. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as orm from 'typeorm';
 import { entitiesOf, type Model, OPTIONS, rarely } from './find-one.fixture.js';
 

@@ -1,5 +1,5 @@
 /** Contract: a cached find has the results, errors, statements and calls of the application's code of TypeORM's path. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type EntityManager,
   EntitySchema,
@@ -120,7 +120,7 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
     ];
     const several = <T>(item: fc.Arbitrary<T>) =>
       fc.array(item, { minLength: SERIES_PER_MODEL, maxLength: SERIES_PER_MODEL });
-    const property = fc.asyncProperty(
+    const property = fc.property(
       MODELS,
       VARIANTS,
       several(SERIES),

@@ -1,5 +1,5 @@
 /** Generates entities, rows and finds for the comparison of `findOne()` with TypeORM's own. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   EntitySchema,
   In,

@@ -1,5 +1,5 @@
 /** Contract: `findOne()` with to-one joins sends one query, and has the results and errors of TypeORM's two queries. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Between, EntitySchema, MoreThan, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -73,7 +73,7 @@ describe.each(ENGINES)('findOne() with a join on $name', (engine) => {
   it('equals TypeORM for generated entities, rows and options', async () => {
     const counts = { all: 0, found: 0, missing: 0, failed: 0, paginated: 0 };
     const finds = fc.array(FINDS, { minLength: FINDS_PER_MODEL, maxLength: FINDS_PER_MODEL });
-    const property = fc.asyncProperty(MODELS, finds, async (model, generated) => {
+    const property = fc.property(MODELS, finds, async (model, generated) => {
       const db = await databases.open({ entities: entitiesOf(model) });
       await fill(db, model);
       const hasPaginated = watchPages(db);

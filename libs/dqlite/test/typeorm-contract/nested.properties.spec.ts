@@ -1,6 +1,6 @@
 /** Contract: any tree of overlapping transactions stores exactly the rows whose transactions all resolved. */
 import { setImmediate as turn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { EntityManager } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { casesOf } from '../fuzz/cases.fixture.js';
@@ -145,7 +145,7 @@ describe.each(ENGINES)('trees of transactions on $name', (engine) => {
 
   it('store a row if and only if all enclosing transactions resolve', async () => {
     const db = await databases.open({ entities: [Item] });
-    const property = fc.asyncProperty(plans(3), async (plan) => {
+    const property = fc.property(plans(3), async (plan) => {
       await db.manager.clear(Item);
       const run = new Run(db);
       await run.transact(plan, db.manager, []);

@@ -1,5 +1,5 @@
 /** Contract: with `portedFrom`, SQL on a column gives the original's result, warns or is rejected, also outside UTC. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import {
   ArrayContains,
@@ -174,7 +174,7 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
     };
     const documents = fc.dictionary(key, value, { maxKeys: 5 }).map((it) => JSON.stringify(it));
     await fc.assert(
-      fc.asyncProperty(documents, async (doc) => {
+      fc.property(documents, async (doc) => {
         expect(await stored('json(:doc)', doc)).toBe(await stored(':doc', doc));
       }),
       { numRuns: Number(process.env['FUZZ_RUNS'] ?? 40) },

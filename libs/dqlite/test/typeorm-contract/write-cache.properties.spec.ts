@@ -1,5 +1,5 @@
 /** Contract: a write whose shape is cached has the statements, results and effects of one whose shape is not. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   EntitySchema,
   In,
@@ -178,7 +178,7 @@ describe('the cached SQL of writes', () => {
       maxLength: SHAPES_PER_MODEL,
     });
     const portedFrom = fc.constantFrom(undefined, undefined, 'postgres', 'mysql');
-    const property = fc.asyncProperty(MODELS, portedFrom, writes, async (model, from, all) => {
+    const property = fc.property(MODELS, portedFrom, writes, async (model, from, all) => {
       const open = async () => {
         const entities = withWrittenColumns(entitiesOf(model));
         const db = await databases.open({ entities, portedFrom: from });

@@ -93,12 +93,12 @@ describe('Address', () => {
     expect(canonicalAddress('')).toBe('');
   });
 
-  it('is canonical: every spelling of an IPv6 address gives the same text', () => {
+  it('is canonical: every spelling of an IPv6 address gives the same text', async () => {
     const groups = fc.array(fc.oneof(fc.constant(0), fc.integer({ min: 0, max: 0xffff })), {
       minLength: 8,
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(groups, fc.integer({ min: 0, max: 65_535 }), (parts, port) => {
         const long = parts.map((part) => part.toString(16).padStart(4, '0').toUpperCase());
         const canonical = Address.parse(`[${long.join(':')}]:${port}`).toString();
@@ -111,9 +111,9 @@ describe('Address', () => {
     );
   });
 
-  it('throws only InvalidValueError', () => {
+  it('throws only InvalidValueError', async () => {
     const texts = fc.oneof(fc.string(), fc.stringMatching(/^[[\]0-9a-f:.%]{0,50}$/));
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         const fault = faultOf(() => {
           const address = Address.parse(text);

@@ -1,5 +1,5 @@
 /** Fuzzes every schema of the Core API with almost valid JSON. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { casesOf } from '../../../dqlite/test/fuzz/cases.fixture.js';
@@ -106,8 +106,8 @@ function rejectionOf(parse: () => void): string | undefined {
 }
 
 describe.each(known)('%s', (_, schema) => {
-  it('accepts a body that round-trips, or rejects it with a short message', () => {
-    fc.assert(
+  it('accepts a body that round-trips, or rejects it with a short message', async () => {
+    await fc.assert(
       fc.property(body, (text) => {
         const rejection = rejectionOf(() => {
           const read = parseBody(schema, text, 'Body');
@@ -131,8 +131,8 @@ describe.each(known)('%s', (_, schema) => {
 });
 
 describe('parseJson', () => {
-  it('accepts the same input as JSON.parse, with the same values except for long integers', () => {
-    fc.assert(
+  it('accepts the same input as JSON.parse, with the same values except for long integers', async () => {
+    await fc.assert(
       fc.property(body, (text) => {
         let expected: unknown;
         const isJson =

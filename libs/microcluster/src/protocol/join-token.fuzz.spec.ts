@@ -1,5 +1,5 @@
 /** Fuzzes the parser with damaged and forged join tokens. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutated, mutatedText } from '../../../dqlite/test/fuzz/mutated.fixture.js';
 import { isInvalidValueError } from '../errors/invalid-value-error.js';
@@ -21,8 +21,8 @@ const damaged = fc.oneof(
 );
 
 describe('a damaged join token', () => {
-  it('parses to a complete token, or is rejected without revealing its secret', () => {
-    fc.assert(
+  it('parses to a complete token, or is rejected without revealing its secret', async () => {
+    await fc.assert(
       fc.property(damaged, (sent) => {
         const fault = faultOf(() => {
           const read = decodeJoinToken(sent);

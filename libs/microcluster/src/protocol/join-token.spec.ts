@@ -100,14 +100,14 @@ describe('join tokens', () => {
     );
   });
 
-  it('throw only InvalidValueError for any input', () => {
+  it('throw only InvalidValueError for any input', async () => {
     const garbage = fc.oneof(
       fc.string(),
       fc.base64String(),
       fc.jsonValue().map(textOf),
       fc.uint8Array().map((bytes) => Buffer.from(bytes).toString('base64')),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(garbage, (text) => {
         const fault = faultOf(() => decodeJoinToken(text));
         expect(fault === undefined || isInvalidValueError(fault)).toBe(true);

@@ -36,7 +36,7 @@ describe('parseJson', () => {
     expect(Object(value).dump === dump).toBe(true);
   });
 
-  it('round-trips with stringifyJson', () => {
+  it('round-trips with stringifyJson', async () => {
     const json = fc.letrec<{ value: unknown }>((tie) => ({
       value: fc.oneof(
         { depthSize: 'small' },
@@ -51,7 +51,7 @@ describe('parseJson', () => {
         fc.dictionary(fc.string(), tie('value')),
       ),
     })).value;
-    fc.assert(
+    await fc.assert(
       fc.property(json, (value) => {
         const text = stringifyJson(value);
         expect(parseJson(text)).toEqual(value);
@@ -60,9 +60,9 @@ describe('parseJson', () => {
     );
   });
 
-  it('throws InvalidValueError for exactly the strings that are not JSON', () => {
+  it('throws InvalidValueError for exactly the strings that are not JSON', async () => {
     const texts = fc.oneof(fc.string(), fc.stringMatching(/^[{}[\]",:0-9e.\\-]{0,60}$/));
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         const isJson = faultOf(() => JSON.parse(text)) === undefined;
         const fault = faultOf(() => parseJson(text));
@@ -111,8 +111,8 @@ describe('stringifyJson', () => {
     expect(stringifyJson([shared, shared])).toBe('[{"n":1},{"n":1}]');
   });
 
-  it('round-trips with JSON.parse', () => {
-    fc.assert(
+  it('round-trips with JSON.parse', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const expected: unknown = JSON.parse(JSON.stringify(value));
         expect(JSON.parse(stringifyJson(value))).toEqual(expected);

@@ -43,8 +43,8 @@ describe('names', () => {
     expect(() => parseName('Server', '1')).toThrow('Server name "1" is not a valid FQDN:');
   });
 
-  it('accepts no name that allows path traversal', () => {
-    fc.assert(
+  it('accepts no name that allows path traversal', async () => {
+    await fc.assert(
       fc.property(fc.string(), (name) => {
         const isPlain = /^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$/.test(name);
         expect(nameFault(name) === undefined && !isPlain).toBe(false);

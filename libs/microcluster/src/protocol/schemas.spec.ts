@@ -177,18 +177,21 @@ describe('SQL results', () => {
 describe('every schema', () => {
   const all = Object.entries(schemas).flatMap(([name, schema]) => [[name, schema] as const]);
 
-  it.each(all)('%s: rejects garbage with InvalidValueError and a clear message', (name, schema) => {
-    fc.assert(
-      fc.property(fc.jsonValue(), (value) => {
-        const fault = faultOf(() => parseValue(schema, value, name));
-        expect(fault === undefined || isInvalidValueError(fault)).toBe(true);
-        expect(String(fault)).toMatch(/^undefined$|: Invalid \w+: .+\.$/);
-      }),
-      { numRuns: 200 },
-    );
-  });
+  it.each(all)(
+    '%s: rejects garbage with InvalidValueError and a clear message',
+    async (name, schema) => {
+      await fc.assert(
+        fc.property(fc.jsonValue(), (value) => {
+          const fault = faultOf(() => parseValue(schema, value, name));
+          expect(fault === undefined || isInvalidValueError(fault)).toBe(true);
+          expect(String(fault)).toMatch(/^undefined$|: Invalid \w+: .+\.$/);
+        }),
+        { numRuns: 200 },
+      );
+    },
+  );
 
-  it.each(all)('%s: a parsed value round-trips', (name, schema) => {
+  it.each(all)('%s: a parsed value round-trips', async (name, schema) => {
     const keys = [
       'name',
       'address',
@@ -226,7 +229,7 @@ describe('every schema', () => {
         fc.jsonValue(),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(likely, (value) => {
         let parsed: unknown;
         try {

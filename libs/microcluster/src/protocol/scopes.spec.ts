@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BUILT_IN_SCOPES, PRESETS, ScopeCatalog } from './scopes.js';
 
@@ -40,13 +40,13 @@ describe('covers', () => {
     expect(catalog.covers(['admin'], ['admin', 'sql'])).toBe(true);
   });
 
-  it('never lets a credential issue more than it has, even after a release adds scopes', () => {
+  it('never lets a credential issue more than it has, even after a release adds scopes', async () => {
     const added = PRESETS.map((preset) => ({ [`new:${preset}`]: { description: 'New', preset } }));
     const later = new ScopeCatalog(VOLUMES, ...added);
     const grants = fc.subarray([...PRESETS, ...later.all.map(({ name }) => name)], {
       maxLength: 3,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(grants, grants, (held, requested) => {
         if (!catalog.covers(held, requested)) return;
         expect(later.expand(held)).toEqual(expect.arrayContaining(later.expand(requested)));

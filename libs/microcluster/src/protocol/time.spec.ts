@@ -39,13 +39,13 @@ describe('parseTime', () => {
     expect(() => parseTime(text)).toThrow(`Invalid time "${text}"`);
   });
 
-  it('reads what formatTime writes, and drops trailing zeros', () => {
+  it('reads what formatTime writes, and drops trailing zeros', async () => {
     const dates = fc.date({
       min: new Date('0001-01-01T00:00:00Z'),
       max: new Date('9999-12-31T23:59:59.999Z'),
       noInvalidDate: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(dates, (date) => {
         const text = formatTime(date);
         expect(parseTime(text)).toEqual(date);
@@ -54,8 +54,8 @@ describe('parseTime', () => {
     );
   });
 
-  it('throws only InvalidValueError', () => {
-    fc.assert(
+  it('throws only InvalidValueError', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^[0-9TZ:.+-]{0,40}$/)), (text) => {
         const fault = faultOf(() => parseTime(text));
         expect(fault === undefined || isInvalidValueError(fault)).toBe(true);

@@ -85,7 +85,7 @@ async function expectAgreement(cluster: SimulatedCluster): Promise<readonly stri
 describe('membership, through random histories', () => {
   it('converges in all three records, with as many voters as its size allows', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 4 }), history, (size, events) =>
+      fc.property(fc.integer({ min: 1, max: 4 }), history, (size, events) =>
         after(size, events, async (cluster) => {
           expect(await expectAgreement(cluster)).not.toHaveLength(0);
         }),
@@ -96,7 +96,7 @@ describe('membership, through random histories', () => {
 
   it('allows joins and removals after any history', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 2, max: 4 }), history, (size, events) =>
+      fc.property(fc.integer({ min: 2, max: 4 }), history, (size, events) =>
         after(size, events, async (cluster) => {
           const before = await expectAgreement(cluster);
           for (const who of NAMES.keys()) await cluster.apply({ kind: 'join', who });

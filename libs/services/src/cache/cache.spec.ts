@@ -3,7 +3,7 @@ import { ClusterBus } from '@microcluster/nest';
 import { Test } from '@microcluster/testing';
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { createCache } from 'cache-manager';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Keyv } from 'keyv';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { appModule, deferred } from '../services.fixture.js';
@@ -87,7 +87,7 @@ describe("compared with cache-manager's default store", () => {
       fc.tuple(fc.constantFrom('mget', 'mdel'), fc.array(key)),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(call), async (calls) => {
+      fc.property(fc.array(call), async (calls) => {
         const original = createCache();
         await cache.clear();
         for (const [method, ...args] of calls)

@@ -1,5 +1,5 @@
 import { MicroclusterModule } from '@microcluster/nest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { ServiceDatabase } from '../common/service-database.js';
 import { startMember } from '../services.fixture.js';
@@ -32,7 +32,7 @@ it('counts the files that an older release writes before and after the migration
     (key) => files.delete(key),
   );
   await fc.assert(
-    fc.asyncProperty(write, fc.constantFrom(...'abc'), fc.nat(99), async (run, key, size) => {
+    fc.property(write, fc.constantFrom(...'abc'), fc.nat(99), async (run, key, size) => {
       await run(key, size);
       expect([await files.usage()]).toEqual(
         await member.sql('SELECT count(*) AS files, total(size) AS bytes FROM cluster_files'),

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { startMember } from '../services.fixture.js';
 import { CHUNK_BYTES } from './file-table.js';
@@ -54,7 +54,7 @@ describe('FileStore', () => {
       .tuple(fc.nat(3), fc.integer({ min: -2, max: 101 }))
       .map(([chunk, delta]) => Math.max(0, chunk * CHUNK_BYTES + delta));
     await fc.assert(
-      fc.asyncProperty(offset, offset, async (a, b) => {
+      fc.property(offset, offset, async (a, b) => {
         const [start, end] = [Math.min(a, b), Math.max(a, b)];
         expect((await read('a', { start, end })).equals(LARGE.subarray(start, end + 1))).toBe(true);
       }),

@@ -2,11 +2,14 @@
 import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import parseRange from 'range-parser';
+import { parse as parseRange } from 'range-parser';
 import { ServiceError } from '../common/service-error.js';
 import type { FileStore } from './file-store.js';
 import type { FileInfo } from './file-table.js';
 import { checkPreconditions, etagOf } from './preconditions.js';
+
+/** The code of `range-parser` for a valid range that lies outside the file. */
+const UNSATISFIABLE = 2;
 
 export interface ServeFileOptions {
   /** Makes the browser save the file under this name. Default: the browser displays it if it can. */
@@ -71,13 +74,9 @@ function planResponse(file: FileInfo, { method, headers }: FastifyRequest): Plan
   const { range, 'if-range': condition = etag } = headers;
   if (range === undefined || condition !== etag || !/^bytes=\d*-\d*$/.test(range) || size === 0)
     return { status: 200 };
-  // A suffix that is longer than the file selects the whole file.
-  const ranges = parseRange(
-    size,
-    range.replace(/(?<==-)\d+/, (length) => String(Math.min(Number(length), size))),
-  );
-  if (ranges === -1) return { status: 416 };
-  const only = ranges === -2 ? undefined : ranges[0];
+  const { code, ranges } = parseRange(size, range);
+  if (code === UNSATISFIABLE) return { status: 416 };
+  const [only] = ranges;
   return only === undefined ? { status: 200 } : { status: 206, ...only };
 }
 

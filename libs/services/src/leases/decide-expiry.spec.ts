@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decideExpiry } from './decide-expiry.js';
 
@@ -27,9 +27,9 @@ it('expires a lease after a whole TTL without a renewal, however long the reads 
   });
 });
 
-it('never expires a renewal before its holder has given up, even after stale reads', () => {
+it('never expires a renewal before its holder has given up, even after stale reads', async () => {
   const step = fc.record({ elapsedMs: fc.nat(900), renews: fc.boolean(), staleness: fc.nat(2) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const sentAt = [0];
       let [now, observations] = [0, new Map()];

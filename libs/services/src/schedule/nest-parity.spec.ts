@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { CronExpression } from '@nestjs/schedule';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
 import { cronTimetable } from './timetable.js';
 
@@ -60,7 +60,7 @@ function field(min, max, names = []) {
   );
 }
 
-it("plans Nest's times for generated expressions and zones", () => {
+it("plans Nest's times for generated expressions and zones", async () => {
   const fields = fc.tuple(
     fc.oneof(fc.constant(''), field(0, 59)),
     field(0, 59),
@@ -74,7 +74,7 @@ it("plans Nest's times for generated expressions and zones", () => {
     ...[0, 2, -30, 345, '120', 1_500].map((utcOffset) => ({ utcOffset, timeZone: null })),
   );
   const starts = fc.integer({ min: Date.UTC(2026, 0), max: Date.UTC(2033, 0) });
-  fc.assert(
+  await fc.assert(
     fc.property(fields, zones, fc.noBias(starts), (parts, zone, from) => {
       expect(firstDifference({ cronTime: parts.join(' '), ...zone }, from, 3)).toBeUndefined();
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decideTick } from './decide-tick.js';
 import {
@@ -43,8 +43,8 @@ const offset = fc.oneof(
 );
 const phases = fc.array(fc.tuple(offset, fc.integer({ min: 1, max: 10 })), { maxLength: 8 });
 
-it('starts no time twice, however the clock is stepped', () => {
-  fc.assert(
+it('starts no time twice, however the clock is stepped', async () => {
+  await fc.assert(
     fc.property(phases, (steps) => {
       const all = simulate([...steps, [0, 60]]).starts.flat();
       expect(new Set(all).size).toBe(all.length);
@@ -52,8 +52,8 @@ it('starts no time twice, however the clock is stepped', () => {
   );
 });
 
-it('misses no time after the clock is right again, except those that have already started', () => {
-  fc.assert(
+it('misses no time after the clock is right again, except those that have already started', async () => {
+  await fc.assert(
     fc.property(phases, (steps) => {
       const { starts, real } = simulate([...steps, [0, 10]]);
       const due = Array.from({ length: 9 }, (_, ago) => real - ago * MINUTE);

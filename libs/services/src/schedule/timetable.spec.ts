@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decideTick, describeMissed } from './decide-tick.js';
 import { cronTimetable, intervalTimetable } from './timetable.js';
@@ -44,7 +44,7 @@ describe('planned times', () => {
     ]);
   });
 
-  it('do not depend on the moment from which they are computed', () => {
+  it('do not depend on the moment from which they are computed', async () => {
     const transitions = fc.constantFrom(
       ['Europe/Berlin', '2026-03-29T01:00Z'],
       ['Europe/Berlin', '2026-10-25T01:00Z'],
@@ -65,7 +65,7 @@ describe('planned times', () => {
       '0,30 0-3 * * *',
     );
     const offset = fc.integer({ min: -7_200_000, max: 7_200_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         transitions,
         expressions,
@@ -155,12 +155,12 @@ describe('decideTick', () => {
     expect(calls).toBeLessThan(1_300);
   });
 
-  it('accounts for every planned time exactly once, and never runs one too late', () => {
+  it('accounts for every planned time exactly once, and never runs one too late', async () => {
     const step = fc.record({
       jumpMs: fc.integer({ min: -5_000, max: 20_000 }),
       catchUpMs: fc.nat(5_000),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 300, max: 7_000 }), fc.array(step), (intervalMs, steps) => {
         let [lastClaimedTime, now, accounted] = [0, 0, 0];
         for (const { jumpMs, catchUpMs } of steps) {

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Server } from 'socket.io';
 import { expect, it, onTestFinished } from 'vitest';
 import { captureLog } from '../services.fixture.js';
@@ -123,7 +123,7 @@ it(`behaves like the in-memory adapter (seed ${SEED})`, async () => {
 
   const actual = await runnerOn([1, 2, 3].map(server), addresses);
   const expected = await runnerOn([original], [`127.0.0.1:${http.address().port}`]);
-  for (const input of fc.sample(step, { seed: SEED, numRuns: 600 })) {
+  for (const input of await fc.sample(step, { seed: SEED, numRuns: 600 })) {
     expect({ input, ...(await actual(input)) }).toEqual({ input, ...(await expected(input)) });
   }
   expect(log).toEqual([]);

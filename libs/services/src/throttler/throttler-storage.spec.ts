@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { nextTurn, performance } from '@microcluster/nest/timers';
 import { ThrottlerStorageService } from '@nestjs/throttler';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ClusterThrottlerStorage } from './index.js';
 
@@ -43,7 +43,7 @@ it.each([1, 3])(
   "gives the decisions and headers of Nest's storage on %i members",
   async (length) => {
     await fc.assert(
-      fc.asyncProperty(rules, requests, async (choices, steps) => {
+      fc.property(rules, requests, async (choices, steps) => {
         const [nest, network] = [new ThrottlerStorageService(), new EventEmitter()];
         const members = Array.from({ length }, () => join(network));
         try {

@@ -48,13 +48,13 @@ describe('records', () => {
     });
   });
 
-  it('survive a round trip with any id', () => {
+  it('survive a round trip with any id', async () => {
     const node = fc.record({
       id: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
       address: fc.stringMatching(/^[\w.:[\]%-]{1,40}$/),
       role: fc.constantFrom<NodeRole>('voter', 'stand-by', 'spare'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(node), (nodes) => {
         expect(parseNodes(formatNodes(nodes), 'cluster.yaml')).toEqual(nodes);
       }),

@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { casesOf } from '../../../test/fuzz/cases.fixture.js';
 import { mutated, mutatedText } from '../../../test/fuzz/mutated.fixture.js';
@@ -48,8 +48,8 @@ function expectFault(error: unknown, file: string): void {
 }
 
 describe('a damaged record of nodes', () => {
-  it('is parsed, or rejected with an error that names the file', () => {
-    fc.assert(
+  it('is parsed, or rejected with an error that names the file', async () => {
+    await fc.assert(
       fc.property(mutatedText([info, cluster], WORDS), (text) => {
         for (const read of [parseNode, parseNodes]) {
           try {
@@ -70,7 +70,7 @@ describe('a damaged record of nodes', () => {
       const file = join(directory, name);
       const original = name === 'info.yaml' ? info : cluster;
       await fc.assert(
-        fc.asyncProperty(mutated([original], WORDS), async (bytes) => {
+        fc.property(mutated([original], WORDS), async (bytes) => {
           writeFileSync(join(directory, 'info.yaml'), info);
           writeFileSync(join(directory, 'cluster.yaml'), cluster);
           writeFileSync(file, bytes);
@@ -90,7 +90,7 @@ describe('a damaged record of nodes', () => {
   it('of a first start is completed, or rejected with an error that names the file', async () => {
     const file = join(directory, 'first-start');
     await fc.assert(
-      fc.asyncProperty(mutated([formatNodes([self])], WORDS), async (bytes) => {
+      fc.property(mutated([formatNodes([self])], WORDS), async (bytes) => {
         rmSync(join(directory, 'info.yaml'), { force: true });
         rmSync(join(directory, 'cluster.yaml'), { force: true });
         rmSync(join(directory, 'join'), { force: true });
@@ -108,11 +108,11 @@ describe('a damaged record of nodes', () => {
 });
 
 describe('a damaged segment', () => {
-  it('is read up to its damage', () => {
+  it('is read up to its damage', async () => {
     const segment = Buffer.alloc(64);
     segment.writeBigUInt64LE(1n, 0);
     segment.writeBigUInt64LE(1n, 16);
-    fc.assert(
+    await fc.assert(
       fc.property(mutated([segment, Buffer.alloc(0)]), (bytes) => {
         const { entries, lastTerm } = readSegment(bytes);
         expect(entries).toBeLessThanOrEqual(bytes.length / 16);

@@ -51,7 +51,7 @@ it.each([`v2*${UNFIT_WEIGHT}`, `v2*${WITNESS_WEIGHT}`, 'v2*!', 'v2-', 's2'])(
   },
 );
 
-it('ends at a best voter, without a cycle', () => {
+it('ends at a best voter, without a cycle', async () => {
   const property = fc.property(clusters, address, (cluster, preferred) => {
     const seen = { preferred, unfit: cluster[0].unfit };
     const last = settle(cluster, (leader) => betterVoters(cluster, leader, seen)[0]);
@@ -61,10 +61,10 @@ it('ends at a best voter, without a cycle', () => {
     expect([cluster[0], ...able]).toContain(last);
     for (const voter of able) expect(rankOf(last, seen)).toBeLessThanOrEqual(rankOf(voter, seen));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-it('has no cycle if the members disagree about each other, and one is a witness of version 0.3', () => {
+it('has no cycle if the members disagree about each other, and one is a witness of version 0.3', async () => {
   const property = fc.property(clusters, address, (others, preferred) => {
     const [old] = members(`v8*${OLD_WITNESS_WEIGHT}`);
     const cluster = [...others, old];
@@ -76,5 +76,5 @@ it('has no cycle if the members disagree about each other, and one is a witness 
     });
     expect(last).not.toBe(old);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });

@@ -50,8 +50,8 @@ const roleCount = (members: readonly MemberState[], role: NodeRole): number =>
   members.filter((member) => member.role === role).length;
 
 describe('role decisions, through random histories', () => {
-  it('never lose a quorum, never demote the last voter, never loop', () => {
-    fc.assert(
+  it('never lose a quorum, never demote the last voter, never loop', async () => {
+    await fc.assert(
       fc.property(targets, fc.array(event, { maxLength: 60 }), (wanted, events) => {
         expect(after(wanted, events).members).not.toHaveLength(0);
       }),
@@ -59,8 +59,8 @@ describe('role decisions, through random histories', () => {
     );
   });
 
-  it('reach the target roles and stay there once all members are online', () => {
-    fc.assert(
+  it('reach the target roles and stay there once all members are online', async () => {
+    await fc.assert(
       fc.property(targets, fc.array(event, { maxLength: 40 }), (wanted, events) => {
         const model = after(wanted, events);
         model.restartAll();
@@ -78,12 +78,12 @@ describe('role decisions, through random histories', () => {
     );
   });
 
-  it('do not depend on the order in which members are listed', () => {
-    fc.assert(
+  it('do not depend on the order in which members are listed', async () => {
+    await fc.assert(
       fc.property(
         targets,
         fc.array(event, { maxLength: 30 }),
-        fc.infiniteStream(fc.nat(1000)),
+        fc.iterator(fc.nat(1000)),
         (wanted, events, random) => {
           const { members } = after(wanted, events);
           const shuffled = members

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { confirmedLeader, type NodeReport } from './position-poll.js';
 import { ReadRequirements } from './read-requirements.js';
@@ -6,7 +6,7 @@ import { ReadRequirements } from './read-requirements.js';
 const at = (index: number, term = 1) => ({ term, index, entryTerm: term, isLeader: true });
 
 describe('ReadRequirements', () => {
-  it('covers every observation, invalidation and bound', () => {
+  it('covers every observation, invalidation and bound', async () => {
     const step = fc.tuple(
       fc.constantFrom('observe', 'confirm', 'confirm', 'reach', 'invalidate'),
       fc.nat(5),
@@ -31,7 +31,7 @@ describe('ReadRequirements', () => {
         expect(position?.index ?? Infinity).toBeGreaterThanOrEqual(Math.max(required, now - bound));
       }
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it('lets a copy that stays behind answer reads with a large bound', () => {

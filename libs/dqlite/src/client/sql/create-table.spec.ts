@@ -1,5 +1,5 @@
 /** SQLite's pragmas are the oracle for everything that they report. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { SqliteEngine } from '../../engine/sqlite/sqlite-engine.js';
 import { parseCreateTable } from './create-table.js';
@@ -35,7 +35,7 @@ it('finds the columns and foreign keys that SQLite finds', async () => {
   onTestFinished(() => engine.close());
 
   await fc.assert(
-    fc.asyncProperty(table, async (sql) => {
+    fc.property(table, async (sql) => {
       await engine.run('DROP TABLE IF EXISTS t');
       await engine.run(sql);
       const { columns, constraints } = parseCreateTable(sql);

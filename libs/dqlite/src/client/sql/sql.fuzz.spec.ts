@@ -1,5 +1,5 @@
 /** On malformed SQL, the splitter neither drops nor invents tokens, and runs in linear time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutatedText } from '../../../test/fuzz/mutated.fixture.js';
 import { splitStatements } from './split-statements.js';
@@ -24,8 +24,8 @@ const WORDS = [
 const sql = mutatedText(corpus, WORDS);
 
 describe('malformed SQL', () => {
-  it('is split into ordered tokens that do not overlap', () => {
-    fc.assert(
+  it('is split into ordered tokens that do not overlap', async () => {
+    await fc.assert(
       fc.property(sql, (text) => {
         let end = 0;
         for (const token of tokens(text)) {
@@ -38,8 +38,8 @@ describe('malformed SQL', () => {
     );
   });
 
-  it('is split into statements that contain exactly its tokens', () => {
-    fc.assert(
+  it('is split into statements that contain exactly its tokens', async () => {
+    await fc.assert(
       fc.property(sql, (text) => {
         const statements = splitStatements(text);
         const held = new Set(

@@ -168,8 +168,8 @@ describe('classifyAll', () => {
     expect(classify(long('a'))).not.toBe(first);
   });
 
-  it('terminates on any input, and never misses a trailing VACUUM', () => {
-    fc.assert(
+  it('terminates on any input, and never misses a trailing VACUUM', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'aE(;)\'"`[]-/*?:@#$.1\n ') }), (noise) => {
         const hasOpenQuote = /['"`[]|\/\*/.test(noise);
 

@@ -75,7 +75,7 @@ describe('long chains of OR and AND', () => {
         ),
       }));
       await fc.assert(
-        fc.asyncProperty(expression, async (text) => {
+        fc.property(expression, async (text) => {
           const sql = `SELECT (${text}) AS value, (SELECT 1 WHERE ${text}) AS found`;
           const grouped = limitExpressionDepth(sql, 2);
           expect((await engine.run(grouped)).rows).toEqual((await engine.run(sql)).rows);

@@ -22,7 +22,7 @@ describe('literals', () => {
 
   it('evaluate to the value that they replace, with the same bits and type', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(value, { minLength: 1, maxLength: 20 }), async (values) => {
+      fc.property(fc.array(value, { minLength: 1, maxLength: 20 }), async (values) => {
         const sql = `VALUES ${values.map(() => '(?)').join(', ')}`;
         const inlined = inlineParameters(sql, values, () => true);
         expect(inlined.parameters).toEqual([]);

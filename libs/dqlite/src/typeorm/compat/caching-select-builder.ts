@@ -259,7 +259,7 @@ export class CachingSelectQueryBuilder<
     return CachingSelectQueryBuilder.of(this.dataSource, metadata, name);
   }
 
-  private applyUncached(options: FindManyOptions<Entity>): this {
+  protected applyUncached(options: FindManyOptions<Entity>): this {
     return super.setFindOptions(options);
   }
 }

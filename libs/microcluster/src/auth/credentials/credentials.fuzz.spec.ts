@@ -1,5 +1,5 @@
 /** Fuzzes the parsers of the credentials that unauthenticated clients send. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { mutated, mutatedText } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
 import { faultOf } from '../../protocol/fault-of.fixture.js';
@@ -14,7 +14,7 @@ it('rejects a session with changed claims with 401', async () => {
   const changed = mutated([JSON.stringify(claims)], words).map(
     (json) => `${PREFIXES.session}${json.toString('base64url')}.${token.split('.')[1]}`,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(changed, mutatedText([token])), (sent) => {
       let accepted: unknown;
       const fault = faultOf(() => void (accepted = sessions.verify(sent)));
@@ -23,9 +23,9 @@ it('rejects a session with changed claims with 401', async () => {
   );
 });
 
-it('finds at most one short code in a damaged link', () => {
+it('finds at most one short code in a damaged link', async () => {
   const link = `https://n1/#code=${newOneTimeSecret(PREFIXES.loginCode, 'n1')}`;
-  fc.assert(
+  await fc.assert(
     fc.property(mutatedText([link]), (sent) => {
       const code = pastedCode(sent);
       expect(pastedCode(code)).toBe(code);

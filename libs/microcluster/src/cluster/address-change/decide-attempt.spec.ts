@@ -1,5 +1,5 @@
 import type { NodeInfo, NodeRole } from '@microcluster/dqlite';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { MoveReport } from '../../protocol/member-move.js';
 import { decideAttempt, leaderIn } from './decide-attempt.js';
@@ -24,13 +24,13 @@ function decide(roles: readonly NodeRole[], findings: readonly Finding[], to = c
   return decideAttempt({ check: { ...check, to }, findings, self: 2n, nodes: nodesWith(roles) });
 }
 
-it('rewrites only the address of a node that is the only voter', () => {
+it('rewrites only the address of a node that is the only voter', async () => {
   const roles = fc.array(fc.constantFrom<NodeRole>('voter', 'stand-by', 'spare'), {
     minLength: 1,
     maxLength: 4,
   });
   const noQuorum: unknown = expect.stringContaining('no quorum without it');
-  fc.assert(
+  await fc.assert(
     fc.property(roles, fc.array(fc.constantFrom(silent, report())), (list, findings) => {
       const [own, ...others] = nodesWith(list);
       expect(decide(list, findings)).toEqual(

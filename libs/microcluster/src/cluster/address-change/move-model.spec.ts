@@ -1,6 +1,6 @@
 /** Drives the leader's decisions through random histories of requests, interruptions, copies and reaping. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { cycleOf, decideStep, type Move, type StepDecision } from './decide-step.js';
 
@@ -116,17 +116,17 @@ function run(history: readonly Action[]): Model {
   return model;
 }
 
-it('never gives a disk two nodes or a node two disks, even with copied disks', () => {
-  fc.assert(
+it('never gives a disk two nodes or a node two disks, even with copied disks', async () => {
+  await fc.assert(
     fc.property(historyOf(fault('reap', 'new leader', 'copy')), (history) => {
       expect(() => run(history)).not.toThrow();
     }),
   );
 });
 
-it('moves all members to any distinct addresses, whatever was interrupted before', () => {
+it('moves all members to any distinct addresses, whatever was interrupted before', async () => {
   const targets = fc.shuffledSubarray(ADDRESSES, { minLength: MEMBERS, maxLength: MEMBERS });
-  fc.assert(
+  await fc.assert(
     fc.property(historyOf(fault('reap', 'new leader')), targets, (history, addresses) => {
       const model = run(history);
       let left = model.disks.map((disk, at) => ({ disk, address: addresses[at] as string }));

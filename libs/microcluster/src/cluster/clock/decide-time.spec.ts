@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { agreesWith, decideTime } from './decide-time.js';
 
@@ -6,9 +6,9 @@ const NOW = Date.parse('2030-01-01');
 const at = (time: number) => ({ earliest: time, latest: time });
 const decide = (...times: number[]) => decideTime([at(times[0] ?? 0), ...times.slice(1).map(at)]);
 
-it('is the right time if most clocks are right, and contains it if half are', () => {
+it('is the right time if most clocks are right, and contains it if half are', async () => {
   const wrong = fc.array(fc.integer({ min: 0, max: 2 * NOW }), { minLength: 1, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(wrong, (times) => {
       const right = times.map(() => NOW);
       expect(decide(...times, ...right, NOW)).toEqual(at(NOW));

@@ -1,5 +1,5 @@
 /** The safety and liveness of formation, over random histories of starts, crashes, partitions and lost messages. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FAILPOINTS_BY_OPERATION } from '../member/failpoints.js';
 import { RULES, Simulation, type Loss, type Rules } from './simulation.fixture.js';
@@ -86,12 +86,12 @@ function liveness(rules: Rules) {
 }
 
 describe('formation', () => {
-  it('forms at most one cluster while one founder keeps its disk', () => {
-    expect(() => fc.assert(safety(RULES), { numRuns })).not.toThrow();
+  it('forms at most one cluster while one founder keeps its disk', async () => {
+    await expect(fc.assert(safety(RULES), { numRuns })).resolves.toBeUndefined();
   });
 
-  it('makes every machine a member once all can talk', () => {
-    expect(() => fc.assert(liveness(RULES), { numRuns })).not.toThrow();
+  it('makes every machine a member once all can talk', async () => {
+    await expect(fc.assert(liveness(RULES), { numRuns })).resolves.toBeUndefined();
   });
 
   const steps = [...FAILPOINTS_BY_OPERATION.bootstrap, ...FAILPOINTS_BY_OPERATION.join];
@@ -171,6 +171,7 @@ describe('formation', () => {
 describe('the properties find a history that fails', () => {
   // The seed is fixed here, because another one may need more runs.
   const search = { seed: 1, numRuns: 5_000, endOnFailure: true };
+  const violation = { cause: { message: expect.stringContaining('returning false') } };
 
   it.each<[string, Partial<Rules>]>([
     [
@@ -197,21 +198,17 @@ describe('the properties find a history that fails', () => {
             : RULES.standingOf(lifecycle, record, joinOnly),
       },
     ],
-  ])('%s', (_, broken) => {
-    const { failed, errorInstance } = fc.check(safety({ ...RULES, ...broken }), search);
-    expect({ failed, error: String(errorInstance) }).toEqual({
-      failed: true,
-      error: expect.stringContaining('returning false'),
-    });
+  ])('%s', async (_, broken) => {
+    await expect(fc.assert(safety({ ...RULES, ...broken }), search)).rejects.toMatchObject(
+      violation,
+    );
   });
 
-  it('if the first member admits two machines at once', () => {
+  it('if the first member admits two machines at once', async () => {
     const decideRefusal: Rules['decideRefusal'] = (name, roster) =>
       RULES.decideRefusal(name, { ...roster, members: [...roster.members, 'another'] });
-    const { failed, errorInstance } = fc.check(liveness({ ...RULES, decideRefusal }), search);
-    expect({ failed, error: String(errorInstance) }).toEqual({
-      failed: true,
-      error: expect.stringContaining('returning false'),
-    });
+    await expect(fc.assert(liveness({ ...RULES, decideRefusal }), search)).rejects.toMatchObject(
+      violation,
+    );
   });
 });

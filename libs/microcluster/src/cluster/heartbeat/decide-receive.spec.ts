@@ -101,9 +101,9 @@ describe('a heartbeat', () => {
     expect(decideReceive(input({ info }))).toMatchObject({ newer: { internal: 7, external: 1 } });
   });
 
-  it('always yields a subset of the table that includes this member and the sender', () => {
+  it('always yields a subset of the table that includes this member and the sender', async () => {
     const some = fc.subarray(['m1', 'm2', 'm3', 'm4', 'm5']);
-    fc.assert(
+    await fc.assert(
       fc.property(
         some,
         some,

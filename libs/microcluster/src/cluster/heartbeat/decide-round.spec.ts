@@ -124,7 +124,7 @@ describe('a round', () => {
     expect(info.cluster_members[addressOf('m2')]?.last_heartbeat).toEqual(zeroTime());
   });
 
-  it('holds its invariants for any table, roles and clock', () => {
+  it('holds its invariants for any table, roles and clock', async () => {
     const names = ['m1', 'm2', 'm3', 'm4', 'm5'];
     const row = (name: string) =>
       fc
@@ -138,7 +138,7 @@ describe('a round', () => {
       fc.constantFrom(...names.map(addressOf)),
       fc.constantFrom('voter', 'stand-by', 'spare'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(rows, roles, (table, known) => {
         const decision = decideRound(input({ rows: table, roles: new Map(Object.entries(known)) }));
         if (decision.kind !== 'round') return;

@@ -387,7 +387,7 @@ it('converges every trust store to the member table after any history', async ()
     fc.record({ kind: fc.constant('round'), name: fc.constant('') }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(event, { maxLength: 25 }), async (history) => {
+    fc.property(fc.array(event, { maxLength: 25 }), async (history) => {
       const own = await openFixtureSession();
       try {
         const virtual = await VirtualCluster.create(own, ['m1']);

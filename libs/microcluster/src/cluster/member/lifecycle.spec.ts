@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   databaseStatus,
@@ -60,8 +60,8 @@ describe('the lifecycle', () => {
     expect(nextState({ name: 'ready' }, { type: 'start' })).toBeUndefined();
   });
 
-  it('reports the database as open only in the ready state, after any history', () => {
-    fc.assert(
+  it('reports the database as open only in the ready state, after any history', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 40 }), (events) => {
         for (const state of follow(events)) {
           expect(databaseStatus(state).open).toBe(state.name === 'ready');
@@ -70,8 +70,8 @@ describe('the lifecycle', () => {
     );
   });
 
-  it('never leaves offline, and reaches it only through stopping', () => {
-    fc.assert(
+  it('never leaves offline, and reaches it only through stopping', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 40 }), (events) => {
         const names = follow(events).map((state) => state.name);
         const firstOffline = names.indexOf('offline');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { zeroTime } from '../../protocol/time.js';
 import { decideReaping, type ReapingInput } from './decide-reaping.js';
@@ -94,9 +94,9 @@ describe('reaping', () => {
     expect(again.due).toEqual([]);
   });
 
-  it('never removes the leader, or a member that has a heartbeat and is in both records', () => {
+  it('never removes the leader, or a member that has a heartbeat and is in both records', async () => {
     const address = fc.integer({ min: 2, max: 6 }).map((host) => `10.0.0.${host}:8443`);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(address),
         fc.uniqueArray(address),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decideRemoval, type RemovalInput } from './decide-removal.js';
 
@@ -97,10 +97,10 @@ describe('decideRemoval', () => {
     expect(decideRemoval({ ...three, record, name: 'c3' })).toEqual({ kind: 'remove', target });
   });
 
-  it('never targets an address other than the one recorded for the name', () => {
+  it('never targets an address other than the one recorded for the name', async () => {
     const host = fc.integer({ min: 1, max: 5 });
     const some = fc.uniqueArray(host);
-    fc.assert(
+    await fc.assert(
       fc.property(
         host,
         some,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejectedBy, type PeerVerdict } from './detect-removal.js';
 
@@ -19,8 +19,8 @@ describe('whether the cluster removed this member', () => {
     expect(isRejectedBy(verdicts)).toBe(expected);
   });
 
-  it('is false if any member accepts this one, or if none rejects it', () => {
-    fc.assert(
+  it('is false if any member accepts this one, or if none rejects it', async () => {
+    await fc.assert(
       fc.property(fc.array(verdict, { maxLength: 12 }), (verdicts) => {
         fc.pre(verdicts.includes('accepts') || !verdicts.includes('rejects'));
         expect(isRejectedBy(verdicts)).toBe(false);
@@ -28,8 +28,8 @@ describe('whether the cluster removed this member', () => {
     );
   });
 
-  it('is true only if more than half of the other members reject this one', () => {
-    fc.assert(
+  it('is true only if more than half of the other members reject this one', async () => {
+    await fc.assert(
       fc.property(fc.array(verdict, { minLength: 2, maxLength: 12 }), (verdicts) => {
         const rejections = verdicts.filter((verdict) => verdict === 'rejects').length;
         fc.pre(isRejectedBy(verdicts));

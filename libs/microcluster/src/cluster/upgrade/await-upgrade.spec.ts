@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { VirtualCluster, type Chance } from './await-upgrade.fixture.js';
 import { awaitUpgrade, RECHECK_MS } from './await-upgrade.js';
@@ -255,7 +255,7 @@ describe('any number of members with any releases, started, killed and removed i
 
   it('never serve on a schema that their release does not support, and never get stuck', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         history,
         delays,
         notices,
@@ -290,7 +290,7 @@ describe('any number of members with any releases, started, killed and removed i
 
   it("can all return to the oldest release that supports the database's schema", async () => {
     await fc.assert(
-      fc.asyncProperty(history, delays, notices, marks, async (steps, ms, arrive, marked) => {
+      fc.property(history, delays, notices, marks, async (steps, ms, arrive, marked) => {
         vi.clearAllTimers();
         const cluster = new VirtualCluster(
           ['c1', 'c2', 'c3'],

@@ -1,5 +1,5 @@
 /** Test support: generates databases that are hard to copy, and describes a database without the code that copies it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { AnyConnection } from '../sql/any-connection.js';
 import { quoteAlways as quote } from '../sql/sql-literals.js';
 

@@ -238,7 +238,7 @@ describe('a dump loads back unchanged', () => {
       fc.uint8Array().map((bytes) => Buffer.from(bytes)),
     );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(value, value, value, value, value), { maxLength: 20 }),
         async (rows) => {
           await run('DELETE FROM t');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeChunksWithoutLoss } from '../../protocol/operator-input/decode-text.js';
 import { scriptStatements } from './script-statements.js';
@@ -22,7 +22,7 @@ it('finds the same statements for any chunk boundaries', async () => {
   );
   const script = fc.array(piece, { maxLength: 30, size: 'max' }).map((pieces) => pieces.join(''));
   await fc.assert(
-    fc.asyncProperty(script, fc.integer({ min: 1, max: 20 }), async (text, size) => {
+    fc.property(script, fc.integer({ min: 1, max: 20 }), async (text, size) => {
       const found = await split(Buffer.from(text), size);
       expect(found.map(([sql]) => sql)).toEqual(splitStatements(text).map(({ sql }) => sql));
     }),

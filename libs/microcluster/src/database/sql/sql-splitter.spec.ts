@@ -55,7 +55,7 @@ describe('splitting', () => {
     expect(texts('CREATE TRIGGER broken; SELECT 2')).toHaveLength(2);
   });
 
-  it('finds the same statements with any separators and comments between them', () => {
+  it('finds the same statements with any separators and comments between them', async () => {
     const statement = fc.constantFrom(
       "select ';'",
       'select "a;b"',
@@ -64,7 +64,7 @@ describe('splitting', () => {
       'select /* ; */ 1',
     );
     const gap = fc.constantFrom(';', ' ;\n', ';;', '; -- note;\n', ';/* ; */', '\t;\r\n');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(statement, gap)), (parts) => {
         expect(texts(parts.map((part) => part.join('')).join(''))).toEqual(
           parts.map(([sql]) => sql),
@@ -73,8 +73,8 @@ describe('splitting', () => {
     );
   });
 
-  it('accepts any input, and returns only substrings of it', () => {
-    fc.assert(
+  it('accepts any input, and returns only substrings of it', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...`a;'"[]\`-/*\n ()`) }), (text) => {
         for (const statement of texts(text)) expect(text).toContain(statement);
       }),

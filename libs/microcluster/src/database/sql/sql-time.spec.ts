@@ -60,12 +60,12 @@ describe('reading a time', () => {
     expect(zero !== undefined && isZeroTime(zero)).toBe(true);
   });
 
-  it('round-trips every time in the years 0 to 9999', () => {
+  it('round-trips every time in the years 0 to 9999', async () => {
     const years = {
       min: new Date('0000-01-01T00:00:00Z'),
       max: new Date('9999-12-31T23:59:59.999Z'),
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.date({ ...years, noInvalidDate: true }), (time) => {
         expect(decodeTime(encodeTime(time))).toEqual(time);
       }),

@@ -130,8 +130,8 @@ describe('decideAccess', () => {
     expect(decision.allow ? 'allow' : [decision.status, decision.text]).toEqual(response);
   });
 
-  it('never allows an untrusted caller unless the rule does', () => {
-    fc.assert(
+  it('never allows an untrusted caller unless the rule does', async () => {
+    await fc.assert(
       fc.property(
         fc.record({
           method: fc.constantFrom('GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'HEAD', 'OPTIONS'),

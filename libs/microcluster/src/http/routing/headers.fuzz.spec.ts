@@ -3,7 +3,7 @@
  */
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutatedText } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
 import { retryDelay } from '../../client/read-envelope.js';
@@ -30,8 +30,8 @@ function requestFor(url: string, method = 'GET'): IncomingMessage {
 }
 
 describe('a mutated request target', () => {
-  it('is split into a path and a query that are substrings of it', () => {
-    fc.assert(
+  it('is split into a path and a query that are substrings of it', async () => {
+    await fc.assert(
       fc.property(target, (url) => {
         const { path, query, authority = '' } = requestTarget(requestFor(url));
         for (const part of [query, authority]) expect(url).toContain(part);
@@ -41,8 +41,8 @@ describe('a mutated request target', () => {
     );
   });
 
-  it('belongs to the Core API only if it has the exact prefix', () => {
-    fc.assert(
+  it('belongs to the Core API only if it has the exact prefix', async () => {
+    await fc.assert(
       fc.property(target, (url) => {
         const { path } = requestTarget(requestFor(url));
         expect(isCorePath(path)).toBe(/^\/core(\/|$)/.test(path));
@@ -50,9 +50,9 @@ describe('a mutated request target', () => {
     );
   });
 
-  it('matches a Core API path with decoded parameters, does not match, or is rejected as malformed', () => {
+  it('matches a Core API path with decoded parameters, does not match, or is rejected as malformed', async () => {
     const pattern = new CorePath('/core/1.0/tokens/{name}');
-    fc.assert(
+    await fc.assert(
       fc.property(target, (url) => {
         const { path } = requestTarget(requestFor(url));
         try {
@@ -67,8 +67,8 @@ describe('a mutated request target', () => {
     );
   });
 
-  it('is a tunnel request only with the exact path and method', () => {
-    fc.assert(
+  it('is a tunnel request only with the exact path and method', async () => {
+    await fc.assert(
       fc.property(target, fc.constantFrom('POST', 'GET', 'post'), (url, method) => {
         const request = requestFor(url, method);
         request.headers.upgrade = 'dqlite';
@@ -84,8 +84,8 @@ describe('a mutated Host header', () => {
   const own = ['10.0.0.1:8443', '[fe80::1]:8443'];
   const words = ['[', ']', ':', '%', '@', '0', '::', ',', '10.0.0.1', '127.0.0.1:8443'];
 
-  it("is trusted only if a URL with that host resolves to this member's address", () => {
-    fc.assert(
+  it("is trusted only if a URL with that host resolves to this member's address", async () => {
+    await fc.assert(
       fc.property(mutatedText(own, words), fc.constantFrom(...own), (host, address) => {
         const { trusted } = decideTrust({
           listener: CORE_LISTENER,
@@ -104,8 +104,8 @@ describe('a mutated Host header', () => {
     );
   });
 
-  it('has one canonical form', () => {
-    fc.assert(
+  it('has one canonical form', async () => {
+    await fc.assert(
       fc.property(mutatedText(own, words), (text) => {
         const address = Address.tryParse(text);
         if (address === undefined) return;
@@ -116,8 +116,8 @@ describe('a mutated Host header', () => {
 });
 
 describe('mutated tunnel headers', () => {
-  it('are accepted or rejected with 400', () => {
-    fc.assert(
+  it('are accepted or rejected with 400', async () => {
+    await fc.assert(
       fc.property(
         mutatedText(['1', '18446744073709551615', '']),
         mutatedText(['dqlite', 'dqlite, websocket']),
@@ -136,10 +136,10 @@ describe('mutated tunnel headers', () => {
 });
 
 describe('a mutated Retry-After header from a peer', () => {
-  it('yields a finite, non-negative delay or none', () => {
+  it('yields a finite, non-negative delay or none', async () => {
     const words = ['-', '1e9', 'GMT', '99999999999'];
     const header = mutatedText(['5', 'Wed, 21 Oct 2026 07:28:00 GMT'], words);
-    fc.assert(
+    await fc.assert(
       fc.property(header, (text) => {
         const delay = retryDelay(text, Date.UTC(2026, 9, 21));
         expect(delay === undefined || (delay >= 0 && Number.isFinite(delay))).toBe(true);

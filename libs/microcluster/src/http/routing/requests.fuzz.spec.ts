@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, type ConnectionOptions } from 'node:tls';
 import { Body, Controller, Post } from '@nestjs/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { casesOf } from '../../../../dqlite/test/fuzz/cases.fixture.js';
 import { mutated } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
@@ -163,7 +163,7 @@ async function expectAlive(): Promise<void> {
 describe('malformed requests', () => {
   it('end with a closed connection on the control socket, with or without a response', async () => {
     await fc.assert(
-      fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
+      fc.property(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
         expectValidResponses(await talk(overUnix, sent, pieces));
       }),
     );
@@ -172,7 +172,7 @@ describe('malformed requests', () => {
 
   it('end with a closed connection on a network listener, and never upgrade an untrusted client', async () => {
     await fc.assert(
-      fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
+      fc.property(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
         const received = await talk(overTls, sent, pieces);
         expectValidResponses(received);
         expect(received).not.toContain('101 Switching Protocols');
@@ -185,7 +185,7 @@ describe('malformed requests', () => {
   it('end with a closed connection when sent instead of a TLS handshake', async () => {
     const plain = () => connect({ host: '127.0.0.1', port });
     await fc.assert(
-      fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
+      fc.property(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
         const received = await talk(plain, sent, pieces);
         // A TLS alert at most.
         expect(received.slice(0, 1)).toSatisfy((type: string) => ['', '\x15'].includes(type));
@@ -202,7 +202,7 @@ describe('a mutated untrusted certificate', () => {
     const der = new X509Certificate(certificate).raw;
     const edited = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 8 });
     await fc.assert(
-      fc.asyncProperty(edited, async (edits) => {
+      fc.property(edited, async (edits) => {
         const copy = Buffer.from(der);
         for (const [at, byte] of edits) copy[at % copy.length] = byte;
         const options = usable(copy, privateKey);

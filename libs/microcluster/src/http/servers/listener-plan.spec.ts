@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DeclaredServer } from './declared-servers.js';
 import {
@@ -69,8 +69,8 @@ describe('changesBetween', () => {
     .dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.integer({ min: 1, max: 4 }))
     .map((ports) => new Map(Object.entries(ports).map(([name, port]) => [name, `[::1]:${port}`])));
 
-  it('transforms one set of listeners into the other without touching unchanged ones', () => {
-    fc.assert(
+  it('transforms one set of listeners into the other without touching unchanged ones', async () => {
+    await fc.assert(
       fc.property(addresses, addresses, (open, wanted) => {
         const changes = changesBetween(open, wanted);
         const result = new Map(open);

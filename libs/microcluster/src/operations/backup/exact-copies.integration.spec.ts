@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
 import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
 import { moveToDqlite } from '../../database/engine/move-to-dqlite.js';
@@ -51,7 +51,7 @@ function forGeneratedDatabases(
   runs: number,
   property: (generated: GeneratedDatabase, directory: string) => Promise<void>,
 ): Promise<void> {
-  const check = fc.asyncProperty(generatedDatabase, async (generated) =>
+  const check = fc.property(generatedDatabase, async (generated) =>
     property(generated, await mkdtemp(path.join(root, 'run-'))),
   );
   return fc.assert(check, { numRuns: runs * FACTOR, endOnFailure: true });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planRemoval, type PlannedMember } from './removal-plan.js';
 
@@ -76,12 +76,12 @@ describe('a removal plan', () => {
     expect(planRemoval(members, 'c1', undefined).warnings.at(-1)).toMatch(/only witnesses remain/);
   });
 
-  it('never plans more voters than members, and never promotes beyond three voters', () => {
+  it('never plans more voters than members, and never promotes beyond three voters', async () => {
     const role = fc.constantFrom('voter', 'stand-by', 'spare', 'PENDING', '');
     const members = fc
       .array(fc.tuple(role, fc.boolean()), { minLength: 1, maxLength: 9 })
       .map((list) => list.map(([of, isOnline], at) => member(at, of, isOnline)));
-    fc.assert(
+    await fc.assert(
       fc.property(members, fc.nat(), (list, pick) => {
         const voters = list.filter((it) => it.role === 'voter');
         fc.pre(voters.filter(({ isOnline }) => isOnline).length > voters.length / 2);

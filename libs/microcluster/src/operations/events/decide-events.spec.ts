@@ -296,8 +296,8 @@ describe('any history', () => {
 
   const stateOf = ({ role, online }: { role: string; online: boolean }) => ({ role, online });
 
-  it('can be replayed: the first view plus the events equals the last view', () => {
-    fc.assert(
+  it('can be replayed: the first view plus the events equals the last view', async () => {
+    await fc.assert(
       fc.property(fc.array(moment, { maxLength: 20 }), (moments) => {
         let first: ClusterView | undefined;
         let last: ClusterView | undefined;
@@ -321,8 +321,8 @@ describe('any history', () => {
     );
   });
 
-  it('produces no events for a repeated observation', () => {
-    fc.assert(
+  it('produces no events for a repeated observation', async () => {
+    await fc.assert(
       fc.property(fc.array(moment, { minLength: 1, maxLength: 10 }), (moments) => {
         const polls = observationsOf(moments);
         const once = eventsOf(...polls);

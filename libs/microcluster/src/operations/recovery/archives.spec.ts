@@ -4,7 +4,7 @@ import path from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { Header } from 'tar';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { backUpDatabase, packDatabase, unpackDatabase } from './archives.js';
+import { backUpDatabase, digestOfContents, packDatabase, unpackDatabase } from './archives.js';
 
 let root: string;
 let file: string;
@@ -69,6 +69,19 @@ describe('the recovery archive', () => {
     expect(Object.keys(await modes(target))).toEqual(expected);
     expect(await readFile(path.join(target, 'open-3'), 'utf8')).toBe('open-3');
     expect((await stat(file)).mode & 0o777).toBe(0o600);
+  });
+
+  it('is unpacked if it consists almost entirely of a preallocated segment', async () => {
+    const database = path.join(root, 'database');
+    await mkdir(database);
+    for (const entry of validEntries) await writeFile(path.join(database, entry.path), 'a');
+    await writeFile(path.join(database, 'open-1'), Buffer.alloc(24 * 1024 * 1024));
+    await packDatabase(database, file);
+
+    await unpackDatabase(file, target);
+
+    expect((await stat(path.join(target, 'open-1'))).size).toBe(24 * 1024 * 1024);
+    expect(await digestOfContents(file)).toMatch(/^[\da-f]{64}$/);
   });
 
   it('is unpacked in the layout that Go writes, with private modes', async () => {
@@ -145,7 +158,7 @@ describe('the pre-recovery backup', () => {
     expect((await stat(backup)).mode & 0o777).toBe(0o600);
     const { list } = await import('tar');
     const names: string[] = [];
-    await list({ file: backup, onReadEntry: (entry) => void names.push(entry.path) });
+    await list({ file: backup, onEntry: (entry) => void names.push(entry.path) });
     expect(names).toEqual(['daemon.yaml', 'database/', 'database/info.yaml']);
   });
 });

@@ -12,6 +12,8 @@ import { isDatabaseFile } from '../../state/database-directory.js';
 import { decideEntry, isArchived, ARCHIVED_METADATA_FILES } from './archive-entries.js';
 
 const PRIVATE_FILE = 0o600;
+/** A preallocated Raft segment is mostly zeros, so it compresses beyond the default limit of 1,000. gzip's own is 1,032. */
+const READ_OPTIONS = { strict: true, maxDecompressionRatio: 1100 };
 
 /** Every daemon imports this file, but few ever see a recovery. */
 const loadTar = () => loadOnDemand(() => import('tar'));
@@ -81,16 +83,13 @@ export async function unpackDatabase(file: string, directory: string): Promise<v
     await validateEntries(file);
     await mkdir(directory, { mode: 0o700 });
     await tar.extract({
+      ...READ_OPTIONS,
       file,
       cwd: directory,
-      strict: true,
       preserveOwner: false,
       noMtime: true,
       fmode: PRIVATE_FILE,
-      filter: (entryPath, entry) => {
-        const type = 'type' in entry ? entry.type : 'File';
-        return decideEntry({ path: entryPath, type }).kind === 'keep';
-      },
+      filter: (_path, entry) => decideEntry(entry).kind === 'keep',
     });
     for (const name of await readdir(directory)) await syncFile(path.join(directory, name));
     await syncDirectory(directory);
@@ -107,10 +106,10 @@ async function validateEntries(file: string): Promise<void> {
   const problems: string[] = [];
   const names = new Set<string>();
   await tar.list({
+    ...READ_OPTIONS,
     file,
-    strict: true,
-    onReadEntry: (entry) => {
-      const decision = decideEntry({ path: entry.path, type: entry.type });
+    onEntry: (entry) => {
+      const decision = decideEntry(entry);
       if (decision.kind === 'reject') problems.push(decision.reason);
       if (decision.kind !== 'keep') return;
       if (names.has(decision.name)) problems.push(`it contains "${decision.name}" twice`);
@@ -134,15 +133,15 @@ export async function digestOfContents(file: string): Promise<string> {
   const files: string[] = [];
   try {
     await tar.list({
+      ...READ_OPTIONS,
       file,
-      strict: true,
-      onReadEntry: (entry) => {
-        const decision = decideEntry({ path: entry.path, type: entry.type });
+      onEntry: async (entry) => {
+        const decision = decideEntry(entry);
         // Earlier releases skip the record of lost members, and their stored digest must still match.
         if (decision.kind !== 'keep' || decision.name === STATE_LAYOUT.lostMembers.name) return;
         const hash = createHash('sha256');
-        entry.on('data', (chunk) => hash.update(chunk));
-        entry.on('end', () => files.push(`${decision.name} ${hash.digest('hex')}\n`));
+        for await (const chunk of entry.body) hash.update(chunk);
+        files.push(`${decision.name} ${hash.digest('hex')}\n`);
       },
     });
   } catch {

@@ -42,7 +42,7 @@ it("a recovery backs up the link's target, and a load writes to it", async () =>
     contactLimitMs: 1_000,
   });
   const kept: string[] = [];
-  await tar.list({ file: backup, onReadEntry: (entry) => void kept.push(entry.path) });
+  await tar.list({ file: backup, onEntry: (entry) => void kept.push(entry.path) });
   expect(kept).toEqual(expect.arrayContaining(before.map((name) => `database/${name}`)));
 
   await copyFile(tarball, path.join(members.state('c2'), 'recovery_db.tar.gz'));

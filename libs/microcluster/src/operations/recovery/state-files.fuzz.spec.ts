@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { casesOf } from '../../../../dqlite/test/fuzz/cases.fixture.js';
 import { mutated } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
@@ -89,7 +89,7 @@ async function survives(
 ): Promise<void> {
   const file = path.join(root, name);
   await fc.assert(
-    fc.asyncProperty(mutated([original], WORDS), async (bytes) => {
+    fc.property(mutated([original], WORDS), async (bytes) => {
       await writeFile(file, bytes);
       const before = await contentOf(root);
       try {
@@ -153,7 +153,7 @@ describe('a corrupt file is named in the error and is never overwritten', () => 
     // Each run uses a new state directory, because a mutation that is still a valid name performs the wipe.
     const original = 'removed.20270101T000000';
     await fc.assert(
-      fc.asyncProperty(mutated([original], WORDS), async (bytes) => {
+      fc.property(mutated([original], WORDS), async (bytes) => {
         const state = await mkdtemp(path.join(root, 'state-'));
         await writeFile(path.join(state, 'daemon.yaml'), 'precious');
         await writeFile(path.join(state, '.wipe'), bytes);
@@ -181,7 +181,7 @@ describe('a corrupt file', () => {
     const store = await TrustStore.open(directory);
     try {
       await fc.assert(
-        fc.asyncProperty(mutated([formatTrustFile(trusted)], WORDS), async (bytes) => {
+        fc.property(mutated([formatTrustFile(trusted)], WORDS), async (bytes) => {
           await writeFile(file, bytes);
           await store.reload();
           expect(store.list()).toHaveLength(1);
@@ -198,7 +198,7 @@ describe('a corrupt file', () => {
   it("as the trust store's journal never causes a write outside the trust store", async () => {
     const list = JSON.stringify([trusted, { ...trusted, name: 'c2', address: '127.0.0.1:2' }]);
     await fc.assert(
-      fc.asyncProperty(mutated([list], [...WORDS, '"name":"../c9"']), async (bytes) => {
+      fc.property(mutated([list], [...WORDS, '"name":"../c9"']), async (bytes) => {
         const around = await mkdtemp(path.join(root, 'around-'));
         const directory = path.join(around, 'truststore');
         await mkdir(directory);
@@ -225,8 +225,8 @@ describe('a corrupt file', () => {
     });
   });
 
-  it("as a recovery's member list is rejected with a one-line error", () => {
-    fc.assert(
+  it("as a recovery's member list is rejected with a one-line error", async () => {
+    await fc.assert(
       fc.property(mutated([formatMembers(members)], WORDS), (bytes) => {
         try {
           const read = parseMembers(bytes.toString('utf8'), 'recovery.yaml');
@@ -250,7 +250,7 @@ describe('a corrupt archive', () => {
     const original = await readFile(file);
     const target = path.join(root, 'recovery_db');
     await fc.assert(
-      fc.asyncProperty(mutated([original]), async (bytes) => {
+      fc.property(mutated([original]), async (bytes) => {
         await writeFile(file, bytes);
         try {
           await unpackDatabase(file, target);
@@ -278,7 +278,7 @@ describe('a corrupt archive', () => {
     const original = textBackup(header, []);
     const quotedInTheError = gzipSync('{"format":a\n');
     await fc.assert(
-      fc.asyncProperty(mutated([original]), async (bytes) => {
+      fc.property(mutated([original]), async (bytes) => {
         try {
           const { records } = await readTextBackup(Readable.from([bytes]), 'The backup');
           for await (const _record of records);

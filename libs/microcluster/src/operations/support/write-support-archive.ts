@@ -1,17 +1,15 @@
 /** Writes a support archive atomically, with mode 0600. */
 import { stat } from 'node:fs/promises';
-import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
+import { buffer } from 'node:stream/consumers';
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
-import { Header, Pax } from 'tar';
+import { create, WriteEntry } from 'tar';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CollectOptions, LocalDaemon } from '../doctor/collect.js';
 import type { MissingItem } from './archive-contents.js';
 import { collectSupport } from './collect-support.js';
 
-const BLOCK_BYTES = 512;
 const ROOT = 'support';
 
 /** The contents of a support archive. */
@@ -33,28 +31,16 @@ export async function writeSupportArchive(
   }
   const { files, missing } = await collectSupport(daemon, options);
   const names = [...files.keys()].toSorted();
-  const blocks = names.flatMap((name) =>
-    entryOf(`${ROOT}/${name}`, Buffer.from(files.get(name) ?? '')),
+  const mtime = currentDate();
+  const entries = names.map(
+    (name) =>
+      new WriteEntry({ path: `${ROOT}/${name}`, mode: 0o600, mtime }, files.get(name) ?? ''),
   );
-  const archive = await promisify(gzip)(Buffer.concat([...blocks, Buffer.alloc(2 * BLOCK_BYTES)]));
+  const archive = await buffer(create({ gzip: true }, entries));
   await writeFileAtomic(file, archive, 0o600).catch((cause: unknown) => {
     throw unwritable(file, cause);
   });
   return { files: names, missing };
-}
-
-function entryOf(path: string, content: Buffer): Buffer[] {
-  const header = new Header({
-    path,
-    type: 'File',
-    mode: 0o600,
-    size: content.length,
-    mtime: currentDate(),
-  });
-  const block = Buffer.alloc(BLOCK_BYTES);
-  const needsPax = header.encode(block);
-  const padding = Buffer.alloc((BLOCK_BYTES - (content.length % BLOCK_BYTES)) % BLOCK_BYTES);
-  return [...(needsPax ? [new Pax({ path }).encode()] : []), block, content, padding];
 }
 
 function unwritable(file: string, cause: unknown): Error {

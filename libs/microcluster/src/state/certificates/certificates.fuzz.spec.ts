@@ -3,7 +3,7 @@
  * PEM.
  */
 import { X509Certificate } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutated, mutatedText } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
 import { checkKeyPair } from '../../cluster/certificates/check-key-pair.js';
@@ -53,8 +53,8 @@ function pemOf(der: Buffer): string {
 }
 
 describe('a corrupt certificate', () => {
-  it('is either rejected as invalid, or can be inspected without errors', () => {
-    fc.assert(
+  it('is either rejected as invalid, or can be inspected without errors', async () => {
+    await fc.assert(
       fc.property(pem, (text) => {
         const parsed = certificateSchema.safeDecode(text);
         if (!parsed.success) {
@@ -72,8 +72,8 @@ describe('a corrupt certificate', () => {
     );
   });
 
-  it('is never valid if its dates cannot be parsed', () => {
-    fc.assert(
+  it('is never valid if its dates cannot be parsed', async () => {
+    await fc.assert(
       fc.property(pem, fc.date({ noInvalidDate: true }), (text, day) => {
         if (faultOf(() => fingerprintOf(text)) !== undefined) return;
         const isReadable = !Number.isNaN(expiryOf(text).getTime());
@@ -82,8 +82,8 @@ describe('a corrupt certificate', () => {
     );
   });
 
-  it('never replaces a certificate in use, and the error does not quote the key', () => {
-    fc.assert(
+  it('never replaces a certificate in use, and the error does not quote the key', async () => {
+    await fc.assert(
       fc.property(pem, mutatedText([pair.privateKey]), fc.boolean(), (cert, key, intact) => {
         const sent = { cert, key: intact ? pair.privateKey : key, ca: '' };
         const error = faultOf(() => checkKeyPair('cluster', sent, { names: 'dns', now: NOW }));
@@ -99,12 +99,12 @@ describe('a corrupt certificate', () => {
     );
   });
 
-  it('from a CA is either parsed to PEM or dropped', () => {
+  it('from a CA is either parsed to PEM or dropped', async () => {
     const received = fc.oneof(
       pem,
       mutated(ders).map((der) => der.toString('latin1')),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(received, (text) => {
         expect(parseReceivedCa(text) ?? '-----BEGIN').toMatch(/-----BEGIN/);
         expect(faultOf(() => pemOfCertificate(Buffer.from(text, 'latin1'))) ?? undefined).toSatisfy(

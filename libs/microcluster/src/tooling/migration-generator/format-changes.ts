@@ -86,15 +86,13 @@ function affinityOf(type: string): string {
 
 /** A clause for each change that a migration states, and after which the previous release misreads the column. */
 export function incompatibleFormats(stated: MigrationDeclarations['columnFormats']): string[] {
-  return (
-    statedFormats(stated)
-      // The migration may be older than the option `portedFrom`.
-      .filter(({ from, to }) => !isCompatible(from, to, false))
-      .map(
-        ({ table, column, from, to }) =>
-          `changes the format of the column ${label(table, column)} from ${from} to ${to}`,
-      )
-  );
+  return statedFormats(stated)
+    // The migration may be older than the option `portedFrom`.
+    .filter(({ from, to }) => !isCompatible(from, to, false))
+    .map(
+      ({ table, column, from, to }) =>
+        `changes the format of the column ${label(table, column)} from ${from} to ${to}`,
+    );
 }
 
 /** Whether every value of `from` has the same meaning in `to`. */

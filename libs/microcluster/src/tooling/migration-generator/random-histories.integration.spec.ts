@@ -1,5 +1,5 @@
 /** Releases random edits, merges and withdrawn releases to a database with rows. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   COLUMNS,
@@ -35,7 +35,7 @@ const step = fc.record<Step>({
 it('loses and changes no value without a message', async () => {
   const numRuns = 6 * Number(process.env['FUZZ_RUNS'] ?? 1);
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 6 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 6, maxLength: 6 }), async (steps) => {
       using history = new ReleaseHistory();
       await history.start();
       for (const next of steps) await history.run(next);

@@ -1,5 +1,5 @@
 /** Migrates through random series of entities. TypeORM's schema builder is the oracle. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { EntitySchemaColumnOptions } from 'typeorm';
 import { expect, it } from 'vitest';
 import { Project, table, view, type Entity } from './project.fixture.js';
@@ -140,5 +140,5 @@ async function migrateThrough(edits: Release[][]): Promise<void> {
 
 it('reaches the declared schema with all rows, and both releases work during an online upgrade', async () => {
   const numRuns = 10 * Number(process.env['FUZZ_RUNS'] ?? 1);
-  await fc.assert(fc.asyncProperty(history, migrateThrough), { numRuns, endOnFailure: true });
+  await fc.assert(fc.property(history, migrateThrough), { numRuns, endOnFailure: true });
 });
