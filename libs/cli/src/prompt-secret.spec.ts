@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { promptSecret } from './prompt-secret.js';
 
@@ -9,7 +10,7 @@ async function answerWith(...keys: readonly string[]) {
   const [input, output] = [new PassThrough(), new PassThrough()];
   const answer = promptSecret('Token: ', signal, input, output);
   for (const key of keys) input.write(key);
-  return { answer: await answer, shown: String(output.read()) };
+  return { answer: await answer, shown: await text(output.end()) };
 }
 
 it('shows the prompt but does not echo the input', async () => {

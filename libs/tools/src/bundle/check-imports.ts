@@ -11,7 +11,9 @@ const skipResolvedImports: Plugin = {
   name: 'skip-resolved-imports',
   async resolveId(specifier, importer, { kind }) {
     if (importer === undefined) return undefined;
-    return (await this.resolve(specifier, importer, { kind })) === null ? undefined : false;
+    if ((await this.resolve(specifier, importer, { kind })) === null) return undefined;
+    // Use a prefix, because Rolldown rejects an external module with the ID of an input.
+    return { id: `resolved:${specifier}`, external: true };
   },
 };
 
