@@ -33,7 +33,7 @@ async function main() {
   if (flags.setup) await setUpAndBuild({ log, embedded: single, pinned: !single });
 
   const { directory, keep } = openScratch('demo');
-  // Node 22 and later would otherwise leave a compile cache in the system's temporary folder.
+  // Node would otherwise leave a compile cache in the system's temporary folder.
   process.env.NODE_COMPILE_CACHE = join(directory, 'compiled');
   const members = await createMembers(directory, { single, withConsole: flags.keep });
   const cleanUp = async () => {

@@ -52,7 +52,7 @@ jobs:
       - &node
         uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
 
       - &micromamba
         uses: mamba-org/setup-micromamba@v3
@@ -109,7 +109,7 @@ jobs:
 
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
 
       - run: npm run docs:site
 
@@ -130,7 +130,7 @@ jobs:
 
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
 
       - run: npm run create -- "$RUNNER_TEMP/notes"
 
@@ -185,7 +185,7 @@ jobs:
 
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
 
       - run: npm run release -- --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
 
@@ -217,10 +217,10 @@ jobs:
         with:
           persist-credentials: false
 
-      # Trusted publishing needs npm 11.5.1 or later, which Node 24 includes.
+      # Trusted publishing needs npm 11.5.1 or later, which Node 26 includes.
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
 
       - uses: actions/download-artifact@v8
         with:

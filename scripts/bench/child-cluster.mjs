@@ -10,17 +10,17 @@ import { startChild } from './remote-calls.mjs';
  * @param {string} directory an existing directory
  * @param {URL} program gets `stateDir` and its settings
  * @param {(at: number) => object} settingsOf
- * @param {{node?: string, size?: number}} [options] the Node binary, and the number of members
+ * @param {{size?: number}} [options] the number of members
  * @returns {Promise<{members: Member[], children: ReturnType<typeof startChild>[], close: () => Promise<void>}>}
  */
-export async function startChildCluster(directory, program, settingsOf, { node, size = 3 } = {}) {
+export async function startChildCluster(directory, program, settingsOf, { size = 3 } = {}) {
   const members = (await freeAddresses(size)).map((address, at) => {
     const name = `m${at + 1}`;
     return new Member({ name, address, root, stateDir: join(directory, name), env: process.env });
   });
   const env = { MICROCLUSTER_ENGINE: 'dqlite' };
   const children = members.map(({ stateDir }, at) =>
-    startChild(program, { stateDir, ...settingsOf(at) }, { node, env }),
+    startChild(program, { stateDir, ...settingsOf(at) }, { env }),
   );
   const close = async () => {
     await Promise.all(children.map((child) => child.close()));

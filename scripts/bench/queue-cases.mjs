@@ -2,15 +2,15 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runOrThrow } from '../../libs/engine/support/run.mjs';
+import { cachedPackage } from '../setup/cached-packages.mjs';
 import { countIdleCommits, untilNoLease } from './idle-commits.mjs';
-import { installPgBoss } from './packages.mjs';
 import { findPostgres } from './postgres.mjs';
 import { addAndComplete, drainBacklog, startLatency, workOnBacklog } from './queue-runs.mjs';
 import { PROCESSES, startClusterQueue, startPgBoss } from './queue-subjects.mjs';
 import { measureInRounds } from './rounds.mjs';
 import { summarize } from './statistics.mjs';
 
+const PG_BOSS_VERSION = '12.45.0';
 /** pg-boss polls these, because PostgreSQL commits transactions that send a NOTIFY one at a time. */
 const BUSY_QUEUES = [10, 100].map((concurrency) => ({ name: `busy-${concurrency}`, concurrency }));
 const IDLE_QUEUES = [
@@ -41,22 +41,20 @@ export async function measureQueue(directory, { rounds, durationMs, log }) {
   await mkdir(folder);
   const queues = [...BUSY_QUEUES, ...IDLE_QUEUES];
   const installed = await findBaseline(log);
-  // Both queues run on the same version of Node.
-  const node = installed?.node ?? process.execPath;
-  const versions = [`Node ${(await runOrThrow(node, ['--version'])).trim()}`];
-  const own = await startClusterQueue(folder, queues, node);
+  const versions = [`Node ${process.version}`];
+  const own = await startClusterQueue(folder, queues);
   let pgBoss;
   try {
     if (installed !== undefined) {
       pgBoss = await startPgBoss(directory, queues, installed);
-      versions.push(`pg-boss ${installed.version}`, `PostgreSQL ${pgBoss.postgresVersion}`);
+      versions.push(`pg-boss ${PG_BOSS_VERSION}`, `PostgreSQL ${pgBoss.postgresVersion}`);
     }
     const throughput = await measureThroughput(own, pgBoss, { rounds, durationMs, log });
     log('queue: measuring the start of jobs on an idle queue');
     const startLatencies = await measureStarts(own, pgBoss, rounds);
     log('queue: counting the commits of an idle cluster');
     const idleCommits = await countIdleCommits(own.database);
-    throughput.push(...(await measureFullQueue(own, join(folder, 'full'), node, { rounds, log })));
+    throughput.push(...(await measureFullQueue(own, join(folder, 'full'), { rounds, log })));
     return { throughput, versions: versions.join(', '), startLatencies, idleCommits };
   } finally {
     await Promise.all([pgBoss?.close(), own.close()]);
@@ -69,7 +67,7 @@ async function findBaseline(log) {
   if (programs === undefined)
     return skip('PostgreSQL is not installed (apt-get install postgresql)');
   try {
-    return { programs, ...(await installPgBoss(log)) };
+    return { programs, folder: await cachedPackage('pg-boss', PG_BOSS_VERSION, log) };
   } catch (error) {
     log(error.message);
     return skip('pg-boss could not be installed');
@@ -109,10 +107,10 @@ async function measureThroughput(own, pgBoss, { rounds, durationMs, log }) {
 }
 
 /** Compares `own` with a cluster that has a full history and a long backlog. */
-async function measureFullQueue(own, folder, node, { rounds, log }) {
+async function measureFullQueue(own, folder, { rounds, log }) {
   const [queue] = BUSY_QUEUES;
   await mkdir(folder);
-  const full = await startClusterQueue(folder, [queue], node, {
+  const full = await startClusterQueue(folder, [queue], {
     keepCompleted: FULL_SIZE,
     keepFailed: FULL_SIZE,
   });

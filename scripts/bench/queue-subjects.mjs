@@ -25,15 +25,12 @@ export const PROCESSES = 3;
 /**
  * @param {string} directory an existing directory
  * @param {readonly Queue[]} queues
- * @param {string} node the Node binary
  * @param {object} [options] for `ClusterQueueModule`
  * @returns {Promise<QueueSubject & {database: DqliteClient}>} `database` has a single connection
  */
-export async function startClusterQueue(directory, queues, node, options) {
+export async function startClusterQueue(directory, queues, options) {
   const settingsOf = (at) => ({ options, handlers: handlersOf(queues, at) });
-  const { members, children, ...cluster } = await startChildCluster(directory, MEMBER, settingsOf, {
-    node,
-  });
+  const { members, children, ...cluster } = await startChildCluster(directory, MEMBER, settingsOf);
   let database;
   const close = async () => {
     await database?.close();
@@ -56,10 +53,10 @@ export async function startClusterQueue(directory, queues, node, options) {
 /**
  * @param {string} directory the folder from `openScratch()`
  * @param {readonly Queue[]} queues
- * @param {{programs: string, folder: string, node: string}} installed PostgreSQL's programs, pg-boss and Node
+ * @param {{programs: string, folder: string}} installed PostgreSQL's programs, pg-boss and Node
  * @returns {Promise<QueueSubject & {postgresVersion: string}>}
  */
-export async function startPgBoss(directory, queues, { programs, folder, node }) {
+export async function startPgBoss(directory, queues, { programs, folder }) {
   const postgres = await startPostgres(directory, programs);
   const env = { DATABASE_URL: postgres.url };
   const children = [];
@@ -70,7 +67,7 @@ export async function startPgBoss(directory, queues, { programs, folder, node })
     // One at a time, because the first creates the tables.
     for (let at = 0; at < PROCESSES; at += 1) {
       const settings = { folder, queues, handlers: handlersOf(queues, at) };
-      children.push(startChild(PG_BOSS, settings, { node, env }));
+      children.push(startChild(PG_BOSS, settings, { env }));
       await children[at].started;
     }
     const pids = [...children.map(({ pid }) => pid), ...postgres.pids];

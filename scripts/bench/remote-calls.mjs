@@ -14,17 +14,13 @@ const STARTED = 0;
  *
  * @param {URL} program
  * @param {object} settings passed as JSON in the first argument
- * @param {{node?: string, execArgv?: readonly string[], prefix?: readonly string[], env?: NodeJS.ProcessEnv}} options
+ * @param {{execArgv?: readonly string[], prefix?: readonly string[], env?: NodeJS.ProcessEnv}} options
  *   `prefix` is a command that replaces itself with Node, such as `nsenter`
  * @returns {{pid: number, started: Promise<void>, call: (name: string, ...args: unknown[]) => Promise<any>,
  *   exited: Promise<void>, close: () => Promise<void>}}
  */
-export function startChild(
-  program,
-  settings,
-  { node = process.execPath, execArgv = [], prefix = [], env },
-) {
-  const [execPath, ...args] = [...prefix, node, ...execArgv];
+export function startChild(program, settings, { execArgv = [], prefix = [], env }) {
+  const [execPath, ...args] = [...prefix, process.execPath, ...execArgv];
   const child = fork(fileURLToPath(program), [JSON.stringify(settings)], {
     execPath,
     execArgv: args,

@@ -4,11 +4,10 @@ import { machine } from 'node:os';
 import { join } from 'node:path';
 import { debianArchive } from '../../libs/engine/support/apt.mjs';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
+import { cachedNode, NODE_VERSION } from '../setup/cached-packages.mjs';
 import { fromDebian } from './sources.mjs';
 
-const IMAGE = 'docker.io/library/node:24-bookworm-slim';
-const NODE = `node-linux-${process.arch}`;
-const NODE_VERSION = '24.23.0';
+const IMAGE = 'docker.io/library/node:26-bookworm-slim';
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** Debian's slim images omit these too. */
 const OMITTED = ['doc', 'info', 'locale', 'man'].map(
@@ -31,7 +30,7 @@ export function withBaseImage(buildah) {
     await mkdir(folder);
     await embedLibraryPath(target, entry, { target: folder, shared });
     await bootstrapDebian(root, { target: folder, shared });
-    await addNode(root, folder);
+    await addNode(root);
     await importImage(root, target, folder);
   };
   return { ...buildah, install };
@@ -50,14 +49,13 @@ async function embedLibraryPath(target, entry, folders) {
 async function bootstrapDebian(root, folders) {
   await fromDebian('1.3.5', ['mmdebstrap']).install('mmdebstrap', folders);
   const mmdebstrap = join(folders.target, 'bin/mmdebstrap');
-  const options = ['--mode=root', '--variant=apt', '--quiet', ...OMITTED];
+  const options = ['--mode=root', '--variant=apt', '--include=libatomic1', '--quiet', ...OMITTED];
   await runWithOwnMounts(mmdebstrap, [...options, 'bookworm', root, await debianArchive()]);
 }
 
-async function addNode(root, folder) {
-  const options = ['--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund'];
-  await runOrThrow('npm', ['install', ...options, `${NODE}@${NODE_VERSION}`]);
-  await copyFile(join(folder, 'node_modules', NODE, 'bin/node'), join(root, 'usr/local/bin/node'));
+async function addNode(root) {
+  const folder = await cachedNode(NODE_VERSION, () => undefined);
+  await copyFile(join(folder, 'node'), join(root, 'usr/local/bin/node'));
   await appendFile(join(root, 'etc/passwd'), 'node:x:1000:1000::/home/node:/bin/bash\n');
   await appendFile(join(root, 'etc/group'), 'node:x:1000:\n');
 }

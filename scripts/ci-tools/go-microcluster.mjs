@@ -12,7 +12,7 @@ const VERSION = '3.1.3';
 const PROGRAMS = ['microd', 'microctl'];
 /** LXD has no version tags, and a module proxy need not keep the commit that Microcluster names. This one is three days later. */
 const LXD = 'github.com/canonical/lxd v0.0.0-20261022080141-2d6f47bafc5d';
-const TOOLCHAIN = '1.27.3';
+const TOOLCHAIN = '1.27.5';
 /** It only downloads the toolchain. */
 const GO = fromConda('1.26.3', [], ['go']);
 

@@ -80,20 +80,18 @@ export function fromDebian(version, programs, folder = 'usr/bin') {
 }
 
 /**
- * An npm package, with its own Node. Put the folder of the program first on the PATH to run it.
+ * An npm package. Put the folder of the program first on the PATH to run it.
  *
  * @param {string} specifier such as `npm@12.2.3`
- * @param {string} node the version of Node
  * @param {string} program a name under which only this tool has the package's executable
  * @returns {Tool}
  */
-export function fromNpm(specifier, node, program) {
+export function fromNpm(specifier, program) {
   const [name, version] = specifier.split('@');
   const install = async (_, { target }) => {
-    const packages = [specifier, `node-${process.platform}-${process.arch}@${node}`];
-    await runOrThrow('npm', ['install', '--prefix', target, '--ignore-scripts', ...packages]);
+    await runOrThrow('npm', ['install', '--prefix', target, '--ignore-scripts', specifier]);
     await symlink('node_modules/.bin', join(target, 'bin'));
     if (program !== name) await symlink(name, join(target, 'bin', program));
   };
-  return { version: `${version}-node-${node}`, programs: [program], install };
+  return { version, programs: [program], install };
 }

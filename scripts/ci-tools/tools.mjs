@@ -30,8 +30,8 @@ export const CI_TOOLS = {
   systemd: fromDebian('252', ['systemctl'], 'bin'),
   xfsprogs: fromDebian('6.1.0', ['mkfs.xfs'], 'sbin'),
   'go-microcluster': goMicrocluster,
-  'npm-11': fromNpm('npm@11.19.1', '22.13.1', 'npm-11'),
-  'npm-12': fromNpm('npm@12.2.3', '26.15.1', 'npm-12'),
-  pnpm: fromNpm('pnpm@12.31.0', '26.15.1', 'pnpm'),
-  verdaccio: fromNpm('verdaccio@6.10.4', '26.15.1', 'verdaccio'),
+  'npm-11': fromNpm('npm@11.21.3', 'npm-11'),
+  'npm-12': fromNpm('npm@12.2.3', 'npm-12'),
+  pnpm: fromNpm('pnpm@12.31.0', 'pnpm'),
+  verdaccio: fromNpm('verdaccio@6.10.4', 'verdaccio'),
 };

@@ -346,10 +346,10 @@ export const GROUPS = {
     covers: [MANIFEST, /\/compat\//, 'scripts/on-newest.mjs'],
   },
   node: {
-    about: 'Both forms of the demo on Node 20.19, 22, 24 and 26',
-    minutes: 7,
+    about: 'The demo on a machine with Node 20.19, 22 or 24, where it installs Node 26 first',
+    minutes: 1,
     files: [],
-    covers: [/\/compat\/node\//, /^scripts\/(?:demo|require-node|setup)\b/],
+    covers: [/^scripts\/(?:demo|node-path|require-node|setup)\b/],
   },
 };
 

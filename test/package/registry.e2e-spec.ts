@@ -174,7 +174,7 @@ describe.runIf(verdaccio && NPM_11 && NPM_12)('a release', () => {
     },
   );
 
-  describe('in the tutorial, on Node 26 with npm 12', () => {
+  describe('in the tutorial, with npm 12', () => {
     followTutorial(() => generate(NPM_12));
   });
 

@@ -25,7 +25,7 @@ it('every script says which Node it needs, and prints nothing else', async () =>
 
   expect(output.trimEnd().split('\n').slice(1)).toEqual(
     commands.map(([name]) =>
-      expect.stringMatching(`^${name}: Error: Node 18\\S+ is too old\\. Install Node 20\\.19`),
+      expect.stringMatching(`^${name}: Error: Node 18\\S+ is too old\\. Install Node 26`),
     ),
   );
 });

@@ -1,5 +1,5 @@
 # The vendored engine needs a glibc that is at least as new as the one that it was built with.
-ARG BASE_IMAGE=node:24-bookworm-slim
+ARG BASE_IMAGE=node:26-bookworm-slim
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /project

@@ -20,14 +20,10 @@ const ADVICE = 'Run this command with an official build from https://nodejs.org.
 
 /** The day after which a major version of Node gets no security updates. */
 const END_OF_LIFE: Readonly<Record<string, string>> = {
-  20: '2026-04-30',
-  22: '2027-04-30',
-  24: '2028-04-30',
-  25: '2026-06-01',
   26: '2029-04-30',
 };
 
-/** @param version such as `20.19.0` */
+/** @param version such as `26.15.1` */
 export function endOfLifeWarning(version: string, now: Date): string | undefined {
   const end = END_OF_LIFE[Number.parseInt(version, 10)];
   if (end === undefined || now.toISOString().slice(0, 10) <= end) return undefined;

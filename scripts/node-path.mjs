@@ -1,0 +1,28 @@
+/**
+ * Prints a `PATH` on which `node` is the supported version, for `npm run demo`, `npm test` and `.ci/run`. On Linux with
+ * Node 20.19 to 25, it first installs that version into the cache.
+ */
+import { delimiter, join } from 'node:path';
+import { run } from '../libs/engine/support/run.mjs';
+import { runScript } from './options.mjs';
+import { cachedNode, NODE_VERSION } from './setup/cached-packages.mjs';
+import { installSystemPackages } from './setup/system-packages.mjs';
+
+const [major, minor] = process.versions.node.split('.').map(Number);
+const canInstall = process.platform === 'linux' && (major > 20 || (major === 20 && minor >= 19));
+
+if (major < Number.parseInt(NODE_VERSION, 10) && canInstall) {
+  await runScript(async () => {
+    const folder = await cachedNode(NODE_VERSION, console.error);
+    const { code, output } = await run(join(folder, 'node'), ['--version']);
+    // A minimal Debian lacks this library, which Node needs since version 25.
+    if (code !== 0 && (await installSystemPackages(['libatomic1'])) !== undefined) {
+      throw new Error(`Node ${NODE_VERSION} does not start. Install libatomic1.\n${output}`);
+    }
+    console.error(`Using Node ${NODE_VERSION} from ${folder}. Other commands need it on the PATH.`);
+    console.log([folder, process.env.PATH].join(delimiter));
+  });
+} else {
+  await import('./require-node.mjs');
+  console.log(process.env.PATH);
+}
