@@ -111,11 +111,14 @@ describe.runIf(isDebian).each([
     const { host, reader } = await mixedCluster(await file());
     // The second confirmation stores the same value as the first.
     for (let i = 0; i < 2; i++) await reader.query('SELECT 1');
+    // Kill the process, because a graceful stop waits for a voter to replace it.
+    process.kill(host.pid!, 'SIGKILL');
     await host.stop();
 
-    await expect(reader.query('SELECT 1', [], { deadlineMs: 500 })).rejects.toThrow('quorum');
+    const unconfirmed = await reader.query('SELECT 1', [], { consistency: 'leader' });
 
-    expect((await reader.query('SELECT 1', [], { consistency: 'leader' })).rows).toEqual([[1]]);
+    expect(unconfirmed.rows).toEqual([[1]]);
+    await expect(reader.query('SELECT 1', [], { deadlineMs: 500 })).rejects.toThrow('quorum');
   });
 
   it('default reads are linearizable while the leadership moves between both nodes', async () => {
