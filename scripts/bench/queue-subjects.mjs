@@ -53,7 +53,7 @@ export async function startClusterQueue(directory, queues, options) {
 /**
  * @param {string} directory the folder from `openScratch()`
  * @param {readonly Queue[]} queues
- * @param {{programs: string, folder: string}} installed PostgreSQL's programs, pg-boss and Node
+ * @param {{programs: string, folder: string}} installed PostgreSQL's programs, and pg-boss
  * @returns {Promise<QueueSubject & {postgresVersion: string}>}
  */
 export async function startPgBoss(directory, queues, { programs, folder }) {

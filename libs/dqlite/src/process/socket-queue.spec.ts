@@ -13,7 +13,7 @@ async function connectedPair(): Promise<{ client: Socket; accepted: Socket }> {
   return { client, accepted };
 }
 
-it('sends one socket at a time, the newest first, and none whose client has left', async () => {
+it('sends one socket at a time with all its bytes, the newest first, and none whose client has left', async () => {
   const sent: string[] = [];
   let done = () => {};
   const queue = new SocketQueue((_socket, head, next) => {
@@ -31,11 +31,13 @@ it('sends one socket at a time, the newest first, and none whose client has left
   b.client.write('+');
   c.client.destroy();
   await expect.poll(() => [b.accepted.readableLength, c.accepted.destroyed]).toEqual([1, true]);
+  b.client.write('-');
+  await expect.poll(() => b.accepted.readableLength).toBe(2);
   expect(sent).toEqual(['a']);
 
   done();
   done();
   done();
 
-  expect(sent).toEqual(['a', 'd', 'b+']);
+  expect(sent).toEqual(['a', 'd', 'b+-']);
 });

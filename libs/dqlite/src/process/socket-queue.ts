@@ -42,7 +42,8 @@ export class SocketQueue {
     if (newest === undefined) return;
     const [socket, head] = newest;
     this.#waiting.delete(socket);
-    const rest: unknown = socket.read();
+    // Without a size, `read()` returns only the first buffered chunk.
+    const rest: unknown = socket.read(socket.readableLength);
     this.#send(socket, Buffer.isBuffer(rest) ? Buffer.concat([head, rest]) : head, () =>
       this.#sendNext(),
     );

@@ -19,7 +19,7 @@ const FIELDS = {
 };
 
 const output = new PassThrough({ encoding: 'utf8' });
-const written = (): string => String(output.read());
+const written = (): string => String(output.read(output.readableLength));
 
 function pino(): LoggerService {
   const params = { pinoHttp: output };
