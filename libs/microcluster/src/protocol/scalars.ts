@@ -22,10 +22,12 @@ export const countSchema = z
   .nonnegative({ error: 'must be a whole number from 0 to 9007199254740991' })
   .default(0);
 
+const NANOSECONDS = { error: 'must be a whole number of nanoseconds' };
+
 /** A duration: integer nanoseconds in JSON (`number`, or `bigint` beyond 2^53), `bigint` here. */
 export const durationSchema = z
   .codec(
-    z.union([z.int(), z.bigint()], { error: 'must be a whole number of nanoseconds' }),
+    z.union([z.int(NANOSECONDS), z.bigint()], NANOSECONDS),
     z.bigint().refine(isDuration, { error: 'must fit 64 bits of nanoseconds' }),
     {
       decode: (nanoseconds) => BigInt(nanoseconds),
@@ -61,11 +63,18 @@ export const listenAddressSchema = z
   })
   .default('');
 
+const FROM_ZERO = { error: 'must be a whole number from 0' };
+
 /** The number of a failure domain: a JSON integer, or its digits in YAML. */
 export const failureDomainSchema = z.codec(
-  z.union([z.int().nonnegative(), z.bigint().nonnegative(), z.string().regex(/^\d{1,20}$/)], {
-    error: 'must be a whole number from 0',
-  }),
+  z.union(
+    [
+      z.int(FROM_ZERO).nonnegative(FROM_ZERO),
+      z.bigint().nonnegative(FROM_ZERO),
+      z.string().regex(/^\d{1,20}$/, FROM_ZERO),
+    ],
+    FROM_ZERO,
+  ),
   z.bigint().refine((domain) => domain < 2n ** 64n, { error: 'must fit 64 bits' }),
   {
     decode: (value) => BigInt(value),
