@@ -51,7 +51,7 @@ describe('the check of private Node APIs', () => {
   });
 
   it('fails if Node does not set socket.server', () => {
-    const emit = afterConnection((socket) => Reflect.set(socket, 'server', {}));
+    const emit = afterConnection((socket) => Reflect.set(socket, 'server', createServer()));
     expect(() => startWith(Server.prototype, 'emit', emit)).toThrow(incompatible('socket.server'));
   });
 

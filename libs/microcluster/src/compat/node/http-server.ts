@@ -35,6 +35,29 @@ export function overrideUpgrade<Request extends IncomingMessage & { parsedAsUpgr
   });
 }
 
+/** Tells llhttp that a message has no body, and that another protocol follows it. */
+const STOP_PARSING = 2;
+
+interface Parser {
+  onIncoming: (request: IncomingMessage, keepAlive: boolean) => number;
+}
+
+/**
+ * Makes the parser release the socket right after the headers of an upgrade. Without `Connection: Upgrade`, it would
+ * parse the following bytes as a request. If the request announces a body, Node would emit a wrapper of the socket.
+ */
+export function releaseUpgradesAfterHeaders(server: Server): void {
+  server.on('connection', (socket: Socket & { parser?: Parser | null }) => {
+    const { parser } = socket;
+    if (!parser) return;
+    const { onIncoming } = parser;
+    parser.onIncoming = (request, keepAlive) => {
+      const result = onIncoming(request, keepAlive);
+      return result === 0 && isUpgrade(request) ? STOP_PARSING : result;
+    };
+  });
+}
+
 /** Whether Node's parser has released the socket of `request`. */
 export function isUpgrade(request: IncomingMessage): boolean {
   return Reflect.get(request, 'upgrade') === true;
@@ -53,8 +76,9 @@ export function interceptClose(socket: Socket, close: (closeNow: () => void) => 
 }
 
 /**
- * Parses one request in memory to check {@link overrideUpgrade}. This also checks that Node applies the server's
- * request class to a connection from `emit('connection')`, for which it must set `socket.server`.
+ * Parses one request in memory to check {@link overrideUpgrade} and {@link releaseUpgradesAfterHeaders}. This also
+ * checks that Node applies the server's request class to a connection from `emit('connection')`, for which it must set
+ * `socket.server`.
  *
  * @throws MicroclusterError `INCOMPATIBLE_DEPENDENCY` if the request does not become an upgrade
  */
@@ -64,13 +88,15 @@ export function checkUpgradeOverride(): void {
   }
   overrideUpgrade(ProbeRequest, () => true);
   let isUpgraded = false;
-  const server = createServer({ IncomingMessage: ProbeRequest }).on('upgrade', () => {
-    isUpgraded = true;
+  const server = createServer({ IncomingMessage: ProbeRequest });
+  server.on('upgrade', (_request, _socket, head) => {
+    isUpgraded = String(head) === 'early';
   });
+  releaseUpgradesAfterHeaders(server);
   // Like an accepted socket, it starts out belonging to another server.
-  const socket = Object.assign(new PassThrough(), { server: {} });
+  const socket = Object.assign(new PassThrough(), { server: createServer() });
   server.emit('connection', socket);
-  socket.emit('data', Buffer.from('GET / HTTP/1.1\r\nHost: probe\r\nUpgrade: probe\r\n\r\n'));
+  socket.emit('data', Buffer.from('GET / HTTP/1.1\r\nHost: probe\r\nUpgrade: probe\r\n\r\nearly'));
   socket.destroy();
-  requireApi(isUpgraded, 'Node.js', 'IncomingMessage.upgrade or socket.server');
+  requireApi(isUpgraded, 'Node.js', 'IncomingMessage.upgrade, socket.parser or socket.server');
 }

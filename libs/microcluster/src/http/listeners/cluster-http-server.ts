@@ -4,7 +4,7 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { enforceTimeouts } from '../../compat/node/http-server.js';
+import { enforceTimeouts, releaseUpgradesAfterHeaders } from '../../compat/node/http-server.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { errorEnvelope } from '../../protocol/envelope.js';
 import { respondWithError } from '../../protocol/raw-response.js';
@@ -43,6 +43,7 @@ export function createClusterHttpServer(sink: RequestSink, limits: ListenerLimit
   server.on('upgrade', onUpgrade);
   server.on('connect', onUpgrade);
   server.on('clientError', onClientError);
+  releaseUpgradesAfterHeaders(server);
   enforceTimeouts(server);
   return server;
 }

@@ -2,7 +2,11 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyServerOptions } from 'fastify';
-import { enforceTimeouts, overrideUpgrade } from '../../compat/node/http-server.js';
+import {
+  enforceTimeouts,
+  overrideUpgrade,
+  releaseUpgradesAfterHeaders,
+} from '../../compat/node/http-server.js';
 import type { ApplicationServer, RequestSink } from './listener-adapter.js';
 import { limitPipelining, MAX_QUEUED_PUBLIC } from './pipelining.js';
 import { RoutedRequest } from './request-observer.js';
@@ -37,6 +41,7 @@ export function createPublicHttpServer(application: ApplicationServer, sink: Req
   server.on('clientError', (error: Error, socket: Duplex) => {
     http.emit('clientError', error, socket);
   });
+  releaseUpgradesAfterHeaders(server);
   enforceTimeouts(server);
   return server;
 }

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
@@ -96,6 +97,13 @@ describe('over TLS', () => {
     const socket = await dialMember();
     const response = await exchange(socket, `${goRequest(`127.0.0.1:${port}`)}early`, /earlyearly/);
     expect(response).toBe(`${GRANTED}earlyearly`);
+  });
+
+  it('passes on the TLS socket itself, even if the request announces a body', async () => {
+    const socket = await dialMember();
+    const request = goRequest(`127.0.0.1:${port}`, { 'Content-Length': '9' });
+    expect(await exchange(socket, request, /\r\n\r\n/)).toBe(GRANTED);
+    expect(tunnels[0]?.socket).toBeInstanceOf(TLSSocket);
   });
 
   it('carries a large payload in both directions', async () => {
