@@ -27,6 +27,10 @@ const Row = new EntitySchema<{ a: string }>({
   columns: { a: { type: 'text', primary: true } },
 });
 const SHARED = { sharedCommit: true };
+/** By default, a read and the start of a query runner's transaction wait for the quorum, which these tests cut off. */
+const UNCONFIRMED = { consistency: 'leader' } as const;
+const leadersValues = (source: DqliteDataSource) =>
+  source.withOptions(UNCONFIRMED, () => values(source));
 const failedWith = (code: string) => ({ driverError: expect.objectContaining({ code }) });
 
 describe('while a commit is waiting for the quorum', () => {
@@ -58,8 +62,8 @@ describe('while a commit is waiting for the quorum', () => {
       await afterCallback(other, values),
     ];
 
-    expect(await values(one)).toEqual([]);
-    expect(await other.readTransaction(values)).toEqual([]);
+    expect(await leadersValues(one)).toEqual([]);
+    expect(await other.withOptions(UNCONFIRMED, () => other.readTransaction(values))).toEqual([]);
     expect(calls.filter(({ isSettled }) => isSettled)).toEqual([]);
     release();
     expect(await Promise.all(calls.map(({ outcome }) => outcome))).toEqual([1, 2, 3, [1, 2, 3]]);
@@ -99,7 +103,7 @@ describe('while a commit is waiting for the quorum', () => {
     );
     const last = one.transaction(insert(3));
     await inserted.promise;
-    await values(other);
+    await leadersValues(other);
 
     expect(failing.isSettled).toBe(false);
     release();
@@ -160,7 +164,7 @@ describe('while a commit is waiting for the quorum', () => {
     const release = holdReplication(leader);
     await afterCallback(one, insert(1));
     const runner = one.createQueryRunner();
-    await one.withOptions({ sharedCommit: true }, () => runner.startTransaction());
+    await one.withOptions({ ...SHARED, ...UNCONFIRMED }, () => runner.startTransaction());
     await insert(2)(runner.manager);
 
     const commit = await observed(
@@ -207,7 +211,7 @@ describe('while a commit is waiting for the quorum', () => {
       ),
     );
     await started.promise;
-    await values(other);
+    await leadersValues(other);
     if (!isStillRunning) {
       abort.abort();
       await slow.outcome;
@@ -261,7 +265,9 @@ describe('while a commit is waiting for the quorum', () => {
 
   it('shares the commit of a save() of several entities', async () => {
     const release = holdReplication(leader);
-    const saved = one.getRepository(Row).save([{ a: 'x' }, { a: 'y' }]);
+    const saved = one.withOptions(UNCONFIRMED, () =>
+      one.getRepository(Row).save([{ a: 'x' }, { a: 'y' }]),
+    );
 
     await eventually('a transaction sees the rows', async () => {
       let seen: unknown[] = [];
@@ -295,7 +301,7 @@ describe('while a commit is waiting for the quorum', () => {
       'a query runner',
       async (source) => {
         await using runner = source.createQueryRunner();
-        await runner.startTransaction();
+        await source.withOptions(UNCONFIRMED, () => runner.startTransaction());
         return await source.readTransaction(values);
       },
     ],
