@@ -28,7 +28,7 @@ export async function lossyLink(): Promise<LossyLink> {
   let atCommit: Interceptor | undefined;
   let roundTrips = 0;
   const server = createServer((client) => {
-    client.once('data', (first) => {
+    client.once('data', (first: Buffer) => {
       // The first line is the address of the node.
       const end = first.indexOf('\n');
       const node = join(first.subarray(0, end).toString());

@@ -22,7 +22,7 @@ export async function scriptedServer(
     socket.on('error', () => socket.destroy());
     let pending = Buffer.alloc(0);
     let hasHandshake = false;
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       pending = Buffer.concat([pending, chunk]);
       if (!hasHandshake && pending.length >= 8) {
         hasHandshake = true;

@@ -40,7 +40,7 @@ export function variedEntities(model: Model, variant: Variant, code: Application
   const transformer = { to: convert('to'), from: convert('from') };
   return entitiesOf(model).map(({ options }) => {
     const label = {
-      ...options.columns.label,
+      ...options.columns.label!,
       ...(variant.transformer !== 'none' && { transformer }),
     };
     const extra = options.columns.extra?.query && {
