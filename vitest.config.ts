@@ -40,11 +40,7 @@ export default defineConfig({
     expect: { poll: { timeout: WAIT_TIMEOUT_MS } },
     // The daemons of tests inherit it. Small disks are on a tmpfs, and so is the temporary folder of some systems.
     env: { STATE_DIR_ALLOW_TMPFS: '1' },
-    setupFiles: [
-      'test/support/claim-worker-number.ts',
-      'test/support/reset-stat-buffer.ts',
-      'libs/dqlite/test/fuzz/seed.fixture.ts',
-    ],
+    setupFiles: ['test/support/claim-worker-number.ts', 'libs/dqlite/test/fuzz/seed.fixture.ts'],
     projects: [
       {
         extends: true,

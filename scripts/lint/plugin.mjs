@@ -79,20 +79,6 @@ const noTypeormInternals = {
   },
 };
 
-/** Rejects an `import()` without the workaround for symlinks. The command line's `lazy()` includes it. */
-const loadOnDemand = {
-  create: (context) => ({
-    ImportExpression(node) {
-      const callees = context.sourceCode.getAncestors(node).map(({ callee }) => callee?.name);
-      if (callees.includes('loadOnDemand') || callees.includes('lazy')) return;
-      context.report({
-        node,
-        message: `This import can fail under pnpm. Wrap it in loadOnDemand() from libs/dqlite/src/compat/node/stat-buffer.ts.`,
-      });
-    },
-  }),
-};
-
 const HOST_MEMORY = new Set(['freemem', 'totalmem', 'availableMemory', 'constrainedMemory']);
 
 /** Rejects Node's functions for the machine's memory, which ignore a container's limit or count its page cache. */
@@ -136,7 +122,6 @@ export default {
     layers,
     'abort-handlers': abortHandlers,
     'container-memory': containerMemory,
-    'load-on-demand': loadOnDemand,
     'real-timers': realTimers,
     'no-manual-pages': noManualPages,
     'no-typeorm-internals': noTypeormInternals,

@@ -1,5 +1,4 @@
 /** Connects to the command's daemon, with the command's timeout. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type {
   FollowEventsOptions,
   Microcluster,
@@ -43,7 +42,7 @@ export async function appOf(settings: Settings): Promise<MicroclusterControl> {
 
 /** Returns the client for the state directory. The command must declare that it needs one. */
 export async function localAppOf({ stateDir }: Settings): Promise<Microcluster> {
-  const client = await loadOnDemand(() => import('@microcluster/nest/client'));
+  const client = await import('@microcluster/nest/client');
   return new client.Microcluster(stateDir);
 }
 
@@ -75,7 +74,7 @@ export async function withDaemon<T>(
   settings: Settings,
   work: (connection: Connection) => Promise<T>,
 ): Promise<T> {
-  const { isClientError } = await loadOnDemand(() => import('@microcluster/nest/client'));
+  const { isClientError } = await import('@microcluster/nest/client');
   const { terminal, timeoutMs, verbose, signal } = settings;
   return withClient(settings, (client, target) =>
     work({
@@ -126,7 +125,7 @@ export async function requestCurrent(
   settings: Settings,
   ...args: RequestArguments
 ): Promise<unknown> {
-  const { isClientError } = await loadOnDemand(() => import('@microcluster/nest/client'));
+  const { isClientError } = await import('@microcluster/nest/client');
   return request(settings, ...args).catch((error: unknown) => {
     const isUnknownPath =
       isClientError(error) && error.status === 404 && /^not found$/i.test(error.message);
@@ -144,7 +143,7 @@ export async function requestOnMember(
   member: string,
   ...[method, path, options]: RequestArguments
 ): Promise<unknown> {
-  const { isClientError } = await loadOnDemand(() => import('@microcluster/nest/client'));
+  const { isClientError } = await import('@microcluster/nest/client');
   const query = { ...options?.query, target: member };
   return request(settings, method, path, { ...options, query }).catch((cause: unknown) => {
     if (!isClientError(cause, 'REPLIED')) throw cause;
@@ -175,7 +174,7 @@ async function withFormationStatus(
   rejection: MicroclusterClientError,
   ready: () => Promise<void>,
 ): Promise<Error> {
-  const { isClientError } = await loadOnDemand(() => import('@microcluster/nest/client'));
+  const { isClientError } = await import('@microcluster/nest/client');
   const status: unknown = await ready().catch((failure: unknown) => failure);
   if (!isClientError(status) || status.reason !== 'CLUSTER_FORMING') return withHint(rejection);
   return new Error(`${rejection.message}. ${status.message}`, { cause: status });

@@ -1,5 +1,4 @@
 /** Runs a command's action with its timeout, and records the exit code. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { anySignal } from '@microcluster/nest/timers';
 import type { Command } from 'commander';
 import { CommandTimeout } from './command-timeout.js';
@@ -74,7 +73,7 @@ export class CommandRun {
       if (signal.aborted) throw error;
       if (!timeout.signal.aborted) {
         if (settings.remote === undefined) throw error;
-        const { withRemoteHint } = await loadOnDemand(() => import('./remote-hint.js'));
+        const { withRemoteHint } = await import('./remote-hint.js');
         throw withRemoteHint(error, settings.remote.url);
       }
       if (onTimeout === 'fail') throw timeout.failure(error);
@@ -87,11 +86,7 @@ export class CommandRun {
     const { perform } = this;
     return function () {
       const args = [...this.processedArgs, this.opts()] as never[];
-      return perform(
-        this,
-        async (settings) => (await loadOnDemand(load))(settings, ...args),
-        options,
-      );
+      return perform(this, async (settings) => (await load())(settings, ...args), options);
     };
   };
 

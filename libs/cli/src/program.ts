@@ -1,5 +1,4 @@
 /** Declares the commands, flags and help of `microctl`. Their actions are loaded on demand. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
 import { programNameRewriter } from './program-name.js';
@@ -94,9 +93,7 @@ export async function run(
       return INTERRUPTED;
     }
     // Import the large catalog of hints on demand, because only a failure needs it.
-    const { explainCommandError } = await loadOnDemand(
-      () => import('@microcluster/nest/operator-input'),
-    );
+    const { explainCommandError } = await import('@microcluster/nest/operator-input');
     terminal.err(`Error: ${visible(explainCommandError(error, terminal.isInteractive))}\n`);
     if (isDebugging && error instanceof Error) terminal.err(`${escapeLines(error.stack ?? '')}\n`);
     return FAILURE;
@@ -216,7 +213,7 @@ function defineCompletion(program: Command, terminal: Terminal): void {
     .showHelpAfterError()
     .description('Print the completion script for bash, zsh or fish')
     .action(async (shell: string) => {
-      const { completionScript } = await loadOnDemand(() => import('./completion.js'));
+      const { completionScript } = await import('./completion.js');
       terminal.out(completionScript(shell, program));
     });
 }
@@ -229,7 +226,7 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
   if (added.help !== undefined) command.addHelpText('after', `\n${added.help}`);
   command.action(() =>
     perform(command, async (settings) => {
-      const { request } = await loadOnDemand(() => import('./connection.js'));
+      const { request } = await import('./connection.js');
       const { timeout: _, ...options } = command.opts();
       return added.run({
         ...settings,

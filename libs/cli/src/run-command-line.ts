@@ -1,7 +1,6 @@
 /** Runs the command line of this process. */
 import module from 'node:module';
 import { setFlagsFromString } from 'node:v8';
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { CommandLineOptions } from './application-command.js';
 import { compiledCodeDirectory } from './compiled-code.js';
 
@@ -37,8 +36,8 @@ export async function runCommandLine(options: CommandLineOptions = {}): Promise<
     process.exit(1);
   });
 
-  const { run } = await loadOnDemand(() => import('./program.js'));
-  const { terminal } = await loadOnDemand(() => import('./terminal.js'));
+  const { run } = await import('./program.js');
+  const { terminal } = await import('./terminal.js');
 
   // The first Ctrl-C aborts the request, so that the daemon can roll back. The second one terminates the process.
   const interrupted = new AbortController();

@@ -1,5 +1,4 @@
 /** Decides from the flags and the environment which daemon a command talks to. Nothing else reads those flags. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import type { Settings } from './settings.js';
 
@@ -57,9 +56,7 @@ export class TargetResolver {
     if (flags.apiTokenFile ?? flags.fingerprint ?? flags.caFile)
       throw new Error('--api-token-file, --fingerprint and --ca-file need --url');
     if (stateDir !== undefined) {
-      const { stateDirectoryPath } = await loadOnDemand(
-        () => import('@microcluster/nest/operator-input'),
-      );
+      const { stateDirectoryPath } = await import('@microcluster/nest/operator-input');
       return { stateDir: stateDirectoryPath(stateDir) };
     }
     if (needs === 'nothing') return { stateDir: '' };
@@ -100,9 +97,7 @@ export class TargetResolver {
             caFile: MICROCLUSTER_CA_FILE || undefined,
           }
         : flags;
-    const { readManagementTarget, RemoteMicrocluster } = await loadOnDemand(
-      () => import('@microcluster/nest/client'),
-    );
+    const { readManagementTarget, RemoteMicrocluster } = await import('@microcluster/nest/client');
     const files = { url, apiTokenFile, fingerprint: fingerprint?.split(','), caFile };
     return { stateDir: '', remote: new RemoteMicrocluster(await readManagementTarget(files)) };
   }

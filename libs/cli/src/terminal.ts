@@ -2,7 +2,6 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 
 export interface AskOptions {
   readonly isSecret?: boolean;
@@ -36,8 +35,7 @@ export interface Terminal {
 /** The streams of this process. */
 export const terminal: Terminal = {
   out(text) {
-    // Without `bigint`, calling fstat on a pipe stops imports from resolving symlinks (nodejs/node#51142).
-    const isFile = fstatSync(process.stdout.fd, { bigint: true }).isFile();
+    const isFile = fstatSync(process.stdout.fd).isFile();
     // Write to a file directly, because Node's stream silently drops the rest of a partial write to an almost full disk.
     if (isFile) writeFileSync(process.stdout.fd, Buffer.from(text));
     else process.stdout.write(text);
@@ -45,9 +43,7 @@ export const terminal: Terminal = {
   err: (text) => void process.stderr.write(text),
   async readInput(signal) {
     const input = await buffer(addAbortSignal(signal, process.stdin));
-    const { decodeWithoutLoss } = await loadOnDemand(
-      () => import('@microcluster/nest/operator-input'),
-    );
+    const { decodeWithoutLoss } = await import('@microcluster/nest/operator-input');
     return decodeWithoutLoss(input, 'The standard input');
   },
   streamInput: (signal) => addAbortSignal(signal, process.stdin),
@@ -55,10 +51,10 @@ export const terminal: Terminal = {
   isInteractive: process.stdin.isTTY === true && process.stderr.isTTY === true,
   async ask(question, signal, options) {
     if (options?.isSecret === true) {
-      const { promptSecret } = await loadOnDemand(() => import('./prompt-secret.js'));
+      const { promptSecret } = await import('./prompt-secret.js');
       return promptSecret(question, signal);
     }
-    const { createInterface } = await loadOnDemand(() => import('node:readline/promises'));
+    const { createInterface } = await import('node:readline/promises');
     const lines = createInterface({ input: process.stdin, output: process.stderr });
     // The end of input (Ctrl-D) counts as an empty answer.
     const ended = new Promise<string>((resolve) => lines.once('close', () => resolve('')));
@@ -69,7 +65,7 @@ export const terminal: Terminal = {
     }
   },
   async edit(text, signal) {
-    const { editText } = await loadOnDemand(() => import('./edit-text.js'));
+    const { editText } = await import('./edit-text.js');
     return editText(text, process.env, signal);
   },
 };

@@ -1,6 +1,5 @@
 /** The calls that work the same over the control socket and over a management server. */
 import path from 'node:path';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { HttpMethod, RequestOptions } from './client/exchange.js';
 import type { BodyOptions, MicroclusterClient } from './client/microcluster-client.js';
 import { timeoutQuery } from './client/timeout-query.js';
@@ -61,8 +60,8 @@ const SHUTDOWN_TIMEOUT_MS = 120_000;
 /** Default lifetime of a join token. */
 const TOKEN_LIFETIME_MS = 3 * 60 * 60 * 1_000;
 
-const loadBackupClient = () => loadOnDemand(() => import('./operations/backup/backup-client.js'));
-const loadImportClient = () => loadOnDemand(() => import('./operations/import/import-client.js'));
+const loadBackupClient = () => import('./operations/backup/backup-client.js');
+const loadImportClient = () => import('./operations/import/import-client.js');
 
 /**
  * What `Microcluster` and `RemoteMicrocluster` have in common. Accept this type in code that works with either.

@@ -1,6 +1,5 @@
 /** A client for the daemon of one state directory. `microctl` is built on it. */
 import path from 'node:path';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { Type } from '@nestjs/common';
 import { readMemberCredentials } from './client/member-files.js';
 import { MicroclusterClient } from './client/microcluster-client.js';
@@ -70,7 +69,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
     application: (stateDir: string) => Type | Promise<Type>,
     options?: RunDaemonOptions,
   ): Promise<void> {
-    const { runDaemon } = await loadOnDemand(() => import('./module/process/run-daemon.js'));
+    const { runDaemon } = await import('./module/process/run-daemon.js');
     await runDaemon(await application(this.stateDir), options);
   }
 
@@ -101,14 +100,10 @@ export class Microcluster extends MicroclusterControl<Fix> {
    * @param options.requestTimeoutMs the timeout of each request, in milliseconds. Default 5,000.
    */
   async diagnose(options?: CollectOptions): Promise<Diagnosis> {
-    const { collectFacts } = await loadOnDemand(() => import('./operations/doctor/collect.js'));
-    const { diagnose } = await loadOnDemand(() => import('./operations/doctor/diagnose.js'));
-    const { enginesOf } = await loadOnDemand(
-      () => import('./operations/doctor/check-database-processes.js'),
-    );
-    const { releasesOf } = await loadOnDemand(
-      () => import('./operations/doctor/describe-releases.js'),
-    );
+    const { collectFacts } = await import('./operations/doctor/collect.js');
+    const { diagnose } = await import('./operations/doctor/diagnose.js');
+    const { enginesOf } = await import('./operations/doctor/check-database-processes.js');
+    const { releasesOf } = await import('./operations/doctor/describe-releases.js');
     const facts = await collectFacts(this, options);
     return {
       findings: diagnose(facts),
@@ -124,9 +119,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
    * it collects what it can even if the daemon or the database is down.
    */
   async writeSupportArchive(file: string, options: CollectOptions = {}): Promise<SupportArchive> {
-    const { writeSupportArchive } = await loadOnDemand(
-      () => import('./operations/support/write-support-archive.js'),
-    );
+    const { writeSupportArchive } = await import('./operations/support/write-support-archive.js');
     return writeSupportArchive(this, path.resolve(file), options);
   }
 
@@ -137,13 +130,13 @@ export class Microcluster extends MicroclusterControl<Fix> {
    * @throws Error with the reason if the fix cannot be applied
    */
   async repair(fix: Fix, options?: CallOptions): Promise<void> {
-    const { fixId } = await loadOnDemand(() => import('./operations/status/problems.js'));
+    const { fixId } = await import('./operations/status/problems.js');
     try {
       await this.call('POST', `/core/1.0/doctor/repairs/${fixId(fix)}`, options);
     } catch (error) {
       const isNotOffered = isClientError(error, 'REPLIED') && error.status === 404;
       if (!isNotOffered && !isClientError(error, 'UNREACHABLE')) throw error;
-      const { applyFix } = await loadOnDemand(() => import('./operations/doctor/apply-fix.js'));
+      const { applyFix } = await import('./operations/doctor/apply-fix.js');
       await applyFix(this, fix, options);
     }
   }
@@ -154,10 +147,8 @@ export class Microcluster extends MicroclusterControl<Fix> {
    * @throws Error if no member can read the member table, or if there is no member `name`
    */
   async planRemoval(name: string, options?: CollectOptions): Promise<RemovalPlan> {
-    const { collectFacts } = await loadOnDemand(() => import('./operations/doctor/collect.js'));
-    const { planRemovalFromFacts } = await loadOnDemand(
-      () => import('./operations/doctor/removal-facts.js'),
-    );
+    const { collectFacts } = await import('./operations/doctor/collect.js');
+    const { planRemovalFromFacts } = await import('./operations/doctor/removal-facts.js');
     return planRemovalFromFacts(await collectFacts(this, options), name);
   }
 
@@ -167,9 +158,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
    * @throws MicroclusterError if the directory holds no member or a file is unreadable. The error names the file.
    */
   async getDqliteClusterMembers(): Promise<DqliteMember[]> {
-    const { readOfflineMembers } = await loadOnDemand(
-      () => import('./operations/recovery/offline-members.js'),
-    );
+    const { readOfflineMembers } = await import('./operations/recovery/offline-members.js');
     return readOfflineMembers(this.stateDir);
   }
 
@@ -180,9 +169,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
    * @returns `undefined` if the state directory holds no member, or a member with the `sqlite` engine
    */
   async getLogPosition(): Promise<MemberLogPosition | undefined> {
-    const { readLogPosition } = await loadOnDemand(
-      () => import('./operations/recovery/log-position.js'),
-    );
+    const { readLogPosition } = await import('./operations/recovery/log-position.js');
     return readLogPosition(this.stateDir);
   }
 
@@ -198,9 +185,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
     members: readonly DqliteMember[],
     options?: RecoveryOptions,
   ): Promise<RecoveryOutcome> {
-    const { recoverFromQuorumLoss } = await loadOnDemand(
-      () => import('./operations/recovery/recover.js'),
-    );
+    const { recoverFromQuorumLoss } = await import('./operations/recovery/recover.js');
     return recoverFromQuorumLoss(this.stateDir, members, options);
   }
 
@@ -211,9 +196,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
    *   archive lacks, unless `discardNewerData` is set; nothing has changed then
    */
   async loadRecoveryArchive(options?: LoadOptions): Promise<LoadOutcome> {
-    const { loadRecoveryArchive } = await loadOnDemand(
-      () => import('./operations/recovery/load-archive.js'),
-    );
+    const { loadRecoveryArchive } = await import('./operations/recovery/load-archive.js');
     return loadRecoveryArchive(this.stateDir, options);
   }
 

@@ -2,7 +2,6 @@
  * `microctl cluster edit`: recovers a cluster that has lost its quorum, using this member's data (protocol.md,
  * "Recovery").
  */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { DqliteMember, RecoveryOutcome } from '@microcluster/nest/client';
 import { localAppOf } from '../connection.js';
 import { describeError } from '../errors.js';
@@ -104,7 +103,7 @@ async function mayLackWrites(settings: Settings): Promise<boolean> {
 }
 
 async function lossWarning(settings: Settings): Promise<string> {
-  const { describeDataLoss } = await loadOnDemand(() => import('@microcluster/nest/recovery'));
+  const { describeDataLoss } = await import('@microcluster/nest/recovery');
   const loss = describeDataLoss((await localAppOf(settings)).stateDir);
   return `${loss ?? "This member's files are intact, so nothing is discarded."}\n\n`;
 }
@@ -121,9 +120,7 @@ async function editedMembers(
   { terminal, signal }: Settings,
   members: readonly DqliteMember[],
 ): Promise<DqliteMember[]> {
-  const { formatMembers, parseMembers } = await loadOnDemand(
-    () => import('@microcluster/nest/recovery'),
-  );
+  const { formatMembers, parseMembers } = await import('@microcluster/nest/recovery');
   if (!terminal.isInteractive) {
     const list = await terminal.readInput(signal);
     if (list.trim() === '') throw new Error(NO_LIST);

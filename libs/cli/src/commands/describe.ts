@@ -1,5 +1,4 @@
 /** `microctl describe`: shows a member's identity and configuration. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { daemonConfigSchema, rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { parseResponse, withDaemon, type Connection } from '../connection.js';
 import { printListing } from '../output/render.js';
@@ -24,7 +23,7 @@ export async function describeMember(settings: Settings, format: string): Promis
 }
 
 async function configurationOf(daemon: Connection): Promise<object> {
-  const { isClientError } = await loadOnDemand(() => import('@microcluster/nest/client'));
+  const { isClientError } = await import('@microcluster/nest/client');
   try {
     // Go members ignore the parameter and return the stored configuration.
     const response = await daemon.request('GET', `${CONFIGURATION}?in-force=true`);

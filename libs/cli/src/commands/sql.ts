@@ -1,5 +1,4 @@
 /** `microctl sql`: runs statements on the cluster's database, or prints it as SQL. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import {
   rawFields,
   sqlBatchSchema,
@@ -38,7 +37,7 @@ export async function sql(
   const transaction = options.transaction === true;
   const input = query === '-' ? await readSqlInput(settings) : query;
   if (typeof input === 'string') return runInOneRequest(settings, input, transaction);
-  const { importScript, ImportUnsupportedError } = await loadOnDemand(() => import('./import.js'));
+  const { importScript, ImportUnsupportedError } = await import('./import.js');
   try {
     await importScript(settings, input, transaction);
   } catch (error) {

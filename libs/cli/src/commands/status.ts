@@ -1,6 +1,5 @@
 /** `microctl status`: shows the members, the leader, the virtual address, and the state of an upgrade. */
 import type { Overview } from '@microcluster/nest/client';
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { requestCurrent } from '../connection.js';
 import { detailLines, type Detail } from '../output/detail-lines.js';
 import { assertFormat, render, type FormatFlag } from '../output/render.js';
@@ -14,7 +13,7 @@ export async function showStatus(settings: Settings, { format }: FormatFlag): Pr
   const { terminal } = settings;
   const response = await requestCurrent(settings, 'GET', PATH).catch(async (error: unknown) => {
     // A daemon has no overview during its `preInit` hook.
-    const { runningHookLines } = await loadOnDemand(() => import('../hook-progress.js'));
+    const { runningHookLines } = await import('../hook-progress.js');
     for (const line of await runningHookLines(settings).catch(() => [])) terminal.err(line);
     throw error;
   });

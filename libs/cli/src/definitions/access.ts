@@ -1,5 +1,4 @@
 /** The commands that give people and scripts access to the management server. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { Option, type Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { ConsoleOptions } from '../commands/console.js';
@@ -19,7 +18,7 @@ export function defineConsole(program: Command, { perform, environment }: Defini
     .option('--setup', 'print only a setup link, and fail if this machine has none')
     .action((options: ConsoleOptions, command: Command) =>
       perform(command, async (settings) => {
-        const { printLoginLink } = await loadOnDemand(() => import('../commands/console.js'));
+        const { printLoginLink } = await import('../commands/console.js');
         return printLoginLink(settings, options, environment);
       }),
     );

@@ -1,5 +1,4 @@
 /** The commands that create a cluster and change its membership. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { commaList, groupOf, isTimeoutGiven, leaf, withTargetOption } from '../command-line.js';
 import type { RemoveOptions } from '../commands/remove.js';
@@ -64,9 +63,7 @@ export function defineCluster(
         : perform(
             command,
             async (settings) => {
-              const { listMembers, listLocalMembers } = await loadOnDemand(
-                () => import('../commands/cluster.js'),
-              );
+              const { listMembers, listLocalMembers } = await import('../commands/cluster.js');
               return (options.local ? listLocalMembers : listMembers)(
                 withAddress(address, settings),
                 options.format,
@@ -119,7 +116,7 @@ export function defineCluster(
     .option('-y, --yes', 'skip the confirmation prompt; implied without a terminal')
     .action((name: string, options: RemoveOptions, command: Command) =>
       perform(command, async (settings) => {
-        const { removeMember } = await loadOnDemand(() => import('../commands/remove.js'));
+        const { removeMember } = await import('../commands/remove.js');
         return removeMember(settings, name, options, withProgramName);
       }),
     );
@@ -157,7 +154,7 @@ async function watchList(
 ): Promise<void> {
   if (options.local)
     throw new Error('--watch needs the daemon and cannot be combined with --local');
-  const { watchMembers } = await loadOnDemand(() => import('../commands/watch.js'));
+  const { watchMembers } = await import('../commands/watch.js');
   return watchMembers(
     isTimeoutGiven(command) ? settings : { ...settings, timeoutMs: 0 },
     options.format,

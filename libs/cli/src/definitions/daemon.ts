@@ -1,5 +1,4 @@
 /** The commands that inspect, diagnose and stop one daemon. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { leaf } from '../command-line.js';
 import type { DoctorOptions } from '../commands/doctor.js';
@@ -16,7 +15,7 @@ export function defineDescribe(program: Command, { perform }: Definitions): void
       perform(
         command,
         async (settings) => {
-          const { describeMember } = await loadOnDemand(() => import('../commands/describe.js'));
+          const { describeMember } = await import('../commands/describe.js');
           return describeMember(withAddress(address, settings), options.format);
         },
         { needs: needsFor(address) },
@@ -50,7 +49,7 @@ export function defineDoctor(program: Command, { perform, withProgramName }: Def
     )
     .action((options: DoctorOptions, command: Command) =>
       perform(command, async (settings) => {
-        const { doctor } = await loadOnDemand(() => import('../commands/doctor.js'));
+        const { doctor } = await import('../commands/doctor.js');
         return doctor(settings, options, withProgramName);
       }),
     );

@@ -1,5 +1,4 @@
 /** The commands for clusters that form with a shared secret. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { Terminal } from '../terminal.js';
@@ -17,7 +16,7 @@ export function defineSecret(program: Command, terminal: Terminal): void {
       '\nCreates the file with mode 0600, and never overwrites one.\nWithout a file, prints the secret.',
     )
     .action(async (file: string | undefined) => {
-      const { generateSecret } = await loadOnDemand(() => import('../commands/secret.js'));
+      const { generateSecret } = await import('../commands/secret.js');
       await generateSecret(terminal, file);
     });
 }

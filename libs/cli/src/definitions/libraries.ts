@@ -1,5 +1,4 @@
 /** The command groups that the daemon's libraries provide. They are fetched only if the built-in ones do not suffice. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { CommandGroup } from '@microcluster/nest/client';
 import { Command } from 'commander';
 import { groupOf, leaf, seeHelp, withTargetOption } from '../command-line.js';
@@ -31,7 +30,7 @@ export async function defineLibraryCommands(
   const { name, flags, wantsVersion } = peek(argv);
   if (!targets.isGiven(flags) || wantsVersion || (name !== undefined && isDefined(name))) return;
 
-  const { listLibraryCommands } = await loadOnDemand(() => import('../commands/libraries.js'));
+  const { listLibraryCommands } = await import('../commands/libraries.js');
   let url: string | undefined;
   try {
     const target = await targets.resolve(flags, 'daemon');
@@ -52,7 +51,7 @@ export async function defineLibraryCommands(
     signal.throwIfAborted();
     if (targets.isRemote(flags) && name !== undefined) {
       // Report a rejected token or certificate, which is more likely than a misspelled command.
-      const { withRemoteHint } = await loadOnDemand(() => import('../remote-hint.js'));
+      const { withRemoteHint } = await import('../remote-hint.js');
       throw withRemoteHint(error, url ?? '');
     }
     const note = `\nThe daemon may provide more commands, but they could not be listed: ${describeError(error)}`;
@@ -94,7 +93,7 @@ function defineGroup(program: Command, { perform }: Definitions, group: CommandG
     if (!ownsTarget) withTargetOption(command);
     command.action(() =>
       perform(command, async (settings) => {
-        const { runLibraryCommand } = await loadOnDemand(() => import('../commands/libraries.js'));
+        const { runLibraryCommand } = await import('../commands/libraries.js');
         const { timeout: _, format = 'table', yes = false, ...given } = command.opts();
         const { target, ...others } = given;
         const [member, options] = ownsTarget ? [undefined, given] : [target, others];

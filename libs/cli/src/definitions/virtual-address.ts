@@ -1,5 +1,4 @@
 /** The commands that change the virtual address, and the one that configures keepalived, which needs no daemon. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { Terminal } from '../terminal.js';
@@ -25,9 +24,7 @@ export function defineVirtualAddress(
     .description("Print keepalived's configuration for this machine")
     .addHelpText('after', "\nRun it with the daemon's environment variables.")
     .action(async (_options: unknown, command: Command) => {
-      const { keepalivedConfig } = await loadOnDemand(
-        () => import('@microcluster/nest/internal/keepalived'),
-      );
+      const { keepalivedConfig } = await import('@microcluster/nest/internal/keepalived');
       const { stateDir = environment['STATE_DIR'] } = command.optsWithGlobals<{
         stateDir?: string;
       }>();

@@ -1,5 +1,4 @@
 /** Prints a list in the format that the operator chose. */
-import { loadOnDemand } from '@microcluster/nest/internal/stat-buffer';
 import { escapeControls } from '@microcluster/nest/operator-input';
 import type { Settings } from '../settings.js';
 import { compactTable, csv, gridTable } from './table.js';
@@ -52,7 +51,7 @@ export async function render(format: Format, listing: Listing): Promise<string> 
 
 async function yamlOf(objects: unknown): Promise<string> {
   // Imported on demand, because loading it takes longer than the rest of a short command.
-  const { Document, visit } = await loadOnDemand(() => import('yaml'));
+  const { Document, visit } = await import('yaml');
   const document = new Document(objects);
   visit(document, {
     Scalar(_key, scalar) {

@@ -1,7 +1,6 @@
 /** Loads koffi on first use, so that processes without a native node do not pay for it. */
 import { createRequire } from 'node:module';
 import type { LibraryHandle } from 'koffi';
-import { resetStatBuffer } from '../compat/node/stat-buffer.js';
 import { DqliteError } from '../errors/index.js';
 import { toError } from '../errors/thrown.js';
 
@@ -20,7 +19,6 @@ export function koffi(): Koffi {
 
 function load(): Koffi {
   const require = createRequire(import.meta.url);
-  resetStatBuffer();
   try {
     return require('koffi');
   } catch (cause) {

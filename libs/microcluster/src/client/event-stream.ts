@@ -2,7 +2,6 @@
 import { text as textOf } from 'node:stream/consumers';
 import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../errors/causes.js';
 import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
@@ -99,13 +98,11 @@ async function* dataOf(body: Readable): AsyncGenerator<string, void, void> {
 }
 
 const loadParsers = () =>
-  loadOnDemand(() =>
-    Promise.all([
-      import('../protocol/cluster-events.js'),
-      import('../protocol/parse-body.js'),
-      import('../protocol/json.js'),
-    ]),
-  );
+  Promise.all([
+    import('../protocol/cluster-events.js'),
+    import('../protocol/parse-body.js'),
+    import('../protocol/json.js'),
+  ]);
 let parsers: ReturnType<typeof loadParsers> | undefined;
 
 /** Returns `undefined` for an event type that only a newer release knows. */

@@ -1,6 +1,5 @@
 /** An HTTP connection to a daemon that carries one request at a time. undici and OpenTelemetry's API are loaded on first use. */
 import type { Socket } from 'node:net';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import type { Client, Dispatcher } from 'undici';
 import { toError } from '../errors/causes.js';
@@ -39,10 +38,8 @@ export class HttpConnection {
   ) {}
 
   static async to(endpoint: Endpoint, options: HttpConnectionOptions): Promise<HttpConnection> {
-    const { Client } = await loadOnDemand(() => import('undici'));
-    const { connectUntraced, traceRequest } = await loadOnDemand(
-      () => import('./request-tracing.js'),
-    );
+    const { Client } = await import('undici');
+    const { connectUntraced, traceRequest } = await import('./request-tracing.js');
     const origin = originOf(endpoint);
     const current = { signal: AbortSignal.abort() };
     const client = new Client(origin, {

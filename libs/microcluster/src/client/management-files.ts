@@ -1,7 +1,6 @@
 /** Reads the API token and the CA of a management server from files. */
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
 import { isBearerToken, type ManagementTarget } from './management-endpoint.js';
@@ -35,9 +34,7 @@ export async function readManagementTarget({
 
 async function readApiToken(file: string): Promise<string> {
   const source = `The API token file ${quoted(file)}`;
-  const { decodeText } = await loadOnDemand(
-    () => import('../protocol/operator-input/decode-text.js'),
-  );
+  const { decodeText } = await import('../protocol/operator-input/decode-text.js');
   const token = decodeText(await read(file, source, MAX_TOKEN_FILE_BYTES), source).trim();
   if (isBearerToken(token)) return token;
   throw new InvalidValueError(
@@ -47,9 +44,7 @@ async function readApiToken(file: string): Promise<string> {
 
 async function readCa(file: string): Promise<string> {
   const source = `The CA file ${quoted(file)}`;
-  const { decodeKeyFile } = await loadOnDemand(
-    () => import('../protocol/operator-input/key-file-text.js'),
-  );
+  const { decodeKeyFile } = await import('../protocol/operator-input/key-file-text.js');
   const pem = decodeKeyFile(await read(file, source, MAX_CA_FILE_BYTES), source);
   if (pem.includes('-----BEGIN CERTIFICATE-----')) return pem;
   throw new InvalidValueError(`${source} contains no certificate; pass a PEM or DER certificate`);

@@ -1,7 +1,6 @@
 /** Reads the credentials for calling other members from a state directory. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { hintFor } from '../errors/hints.js';
 import { certificatesIn, privateKeyIn } from '../protocol/pem.js';
@@ -26,9 +25,7 @@ export async function readMemberCredentials(stateDir: string): Promise<MemberCre
 }
 
 async function read(file: string): Promise<string> {
-  const { decodeText } = await loadOnDemand(
-    () => import('../protocol/operator-input/decode-text.js'),
-  );
+  const { decodeText } = await import('../protocol/operator-input/decode-text.js');
   try {
     return decodeText(await readFile(file));
   } catch (cause) {

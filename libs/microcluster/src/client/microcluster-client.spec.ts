@@ -586,7 +586,6 @@ describe('the entry point of the client', () => {
       'internal/abort-handlers',
       'internal/any-signal',
       'internal/root-context',
-      'internal/stat-buffer',
       'internal/thrown',
       'internal/timers',
       'time-limit',

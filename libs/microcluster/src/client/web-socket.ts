@@ -1,7 +1,6 @@
 /** Opens a WebSocket over the same transport as requests. undici implements the protocol. */
 import type { Socket } from 'node:net';
 import { addAbortHandler, removeAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { Dispatcher, WebSocket } from 'undici';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import type { Endpoint } from './endpoint.js';
@@ -39,7 +38,7 @@ export async function openWebSocket(
 ): Promise<WebSocket> {
   const deadline = startDeadline(exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const signal = anySignal(deadline.signal, exchange.signal);
-  const undici = await loadOnDemand(() => import('undici'));
+  const undici = await import('undici');
 
   let connection: Socket | undefined;
   const client = new undici.Client(originOf(endpoint), {

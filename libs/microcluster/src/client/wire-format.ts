@@ -1,5 +1,4 @@
 /** Loads the schemas on first use, because loading Zod would exceed the CLI's startup budget. */
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { z } from 'zod';
 import type * as schemas from '../protocol/schemas.js';
 
@@ -9,9 +8,7 @@ export type SchemaName = Extract<keyof Schemas, `${string}Schema`>;
 export type WireValue<Name extends SchemaName> = z.output<Schemas[Name]>;
 
 const loadSchemas = () =>
-  loadOnDemand(() =>
-    Promise.all([import('../protocol/schemas.js'), import('../protocol/parse-body.js')]),
-  );
+  Promise.all([import('../protocol/schemas.js'), import('../protocol/parse-body.js')]);
 let loaded: ReturnType<typeof loadSchemas> | undefined;
 
 /** The schema called `name`, with the functions that apply it. */

@@ -1,6 +1,5 @@
 /** Rejects outdated dependencies. Several package managers only warn about a violated peer range. */
 import { createRequire } from 'node:module';
-import { resetStatBuffer } from '@microcluster/dqlite/internal/stat-buffer';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 
 const ADAPTER = '@nestjs/platform-fastify';
@@ -49,7 +48,6 @@ function installedVersion(
   { dependency, loadedBy }: Requirement,
   location: string,
 ): string | undefined {
-  resetStatBuffer();
   try {
     const importer = loadedBy ? createRequire(location).resolve(loadedBy) : location;
     const manifest: { version?: string } = createRequire(importer)(`${dependency}/package.json`);

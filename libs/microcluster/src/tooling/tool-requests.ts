@@ -2,7 +2,6 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { z } from 'zod';
 import { withCopy } from '../database/migrations/dry-run/database-copy.js';
 import {
@@ -40,7 +39,7 @@ async function answer(directory: string, application: ToolApplication): Promise<
   // Delete the request, because it can contain a password.
   await rm(file);
   if (transfer === undefined) return plan(request, directory, application);
-  const { transferData } = await loadOnDemand(() => import('./transfer-data.js'));
+  const { transferData } = await import('./transfer-data.js');
   return transferData(transfer, directory, application);
 }
 

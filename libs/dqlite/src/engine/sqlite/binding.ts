@@ -1,6 +1,5 @@
 /** Loads the sqlite3 npm package on demand, and declares types for the few functions that the engine uses. */
 import { createRequire } from 'node:module';
-import { resetStatBuffer } from '../../compat/node/stat-buffer.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter, SqlValue } from '../../values.js';
 
@@ -58,7 +57,6 @@ const PACKAGE = 'sqlite3';
 
 /** Whether the application has installed the package. It may still fail to load. */
 export function isSqlite3Installed(): boolean {
-  resetStatBuffer();
   try {
     return Boolean(createRequire(import.meta.url).resolve(PACKAGE));
   } catch {
@@ -68,7 +66,6 @@ export function isSqlite3Installed(): boolean {
 
 /** Uses `require()` because it is synchronous. During an `import()`, other code could fill the stat buffer again. */
 function requireSqlite3(): unknown {
-  resetStatBuffer();
   return createRequire(import.meta.url)(PACKAGE);
 }
 

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { DataSource } from 'typeorm';
-import { resetStatBuffer } from '../../compat/node/stat-buffer.js';
 import { DqliteError } from '../../errors/index.js';
 
 /**
@@ -30,7 +29,6 @@ export function incompatible(api: string, cause?: unknown): DqliteError {
  * @returns undefined in a bundle, where that file is absent or belongs to another copy of TypeORM
  */
 function loadedVersion(): string | undefined {
-  resetStatBuffer();
   try {
     const { cache, resolve } = createRequire(import.meta.url);
     const entry = resolve('typeorm');

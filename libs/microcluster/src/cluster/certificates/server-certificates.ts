@@ -1,6 +1,5 @@
 /** Lists and replaces the certificates that browsers see: those of the management server and the public servers. */
 import { X509Certificate } from 'node:crypto';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { systemCas } from '../../client/system-cas.js';
 import { failedWith } from '../../errors/failed-with.js';
@@ -75,9 +74,7 @@ export class ServerCertificates {
       bytes: Buffer.from(content, 'base64'),
     }));
     // It imports all of node-forge, which an idle member does not need.
-    const { keyPairIn } = await loadOnDemand(
-      () => import('../../state/certificates/uploaded-files.js'),
-    );
+    const { keyPairIn } = await import('../../state/certificates/uploaded-files.js');
     const pair = keyPairIn(decoded, password);
     const described = describe(pair.certificate);
     if (expiryOf(pair.certificate) < currentDate()) {

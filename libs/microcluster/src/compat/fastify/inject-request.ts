@@ -2,7 +2,6 @@
 import type { RequestListener } from 'node:http';
 import { createRequire } from 'node:module';
 import { Stream } from 'node:stream';
-import { resetStatBuffer } from '@microcluster/dqlite/internal/stat-buffer';
 import type { InjectOptions, LightMyRequestChain } from 'fastify';
 import { requireApi } from '../require-api.js';
 
@@ -17,7 +16,6 @@ export function injectRequest(
   dispatch: RequestListener,
   options: InjectOptions | string | undefined,
 ): LightMyRequestChain {
-  resetStatBuffer();
   // Resolved through Nest's adapter, because its copy of Fastify may not be visible from this package.
   const adapter = createRequire(import.meta.url).resolve('@nestjs/platform-fastify');
   const fastify = createRequire(adapter).resolve('fastify');

@@ -54,8 +54,6 @@ async function removeSocket(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined);
   if (found === undefined) return;
   if (!found.isSocket()) throw new Error(`"${path}" exists and is not a socket`);
-  // Do not use `rm`. After it has examined a socket, imports stop following symlinks such as pnpm's
-  // (nodejs/node#51142).
   await unlink(path);
 }
 

@@ -1,5 +1,4 @@
 /** Applies a daemon's command line to the options of `runDaemon` and of the module. */
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ConfigurationError } from '../../errors/expected-failure.js';
@@ -57,7 +56,7 @@ function assertComplete({ stateDir, formation }: DaemonArgs, values: DaemonFlags
 
 async function parsed(flags: DaemonProgram | DaemonFlags): Promise<DaemonFlags> {
   if ('settings' in flags) return flags;
-  const { parseDaemonFlags } = await loadOnDemand(() => import('../flags/parse-flags.js'));
+  const { parseDaemonFlags } = await import('../flags/parse-flags.js');
   return parseDaemonFlags(flags);
 }
 

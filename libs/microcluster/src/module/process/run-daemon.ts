@@ -1,5 +1,4 @@
 /** Runs an application as a daemon: starts it, handles signals, and sets the exit status. */
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { LoggerService, NestApplicationOptions, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -114,7 +113,7 @@ async function run(
   if (tryUpdates !== false) {
     const backup = tryUpdates === true ? undefined : tryUpdates;
     const signal = abortOn(options.signals ?? STOP_SIGNALS);
-    const dryRun = await loadOnDemand(() => import('../try-updates.js'));
+    const dryRun = await import('../try-updates.js');
     const log = (line: string): void => void process.stderr.write(`${line}\n`);
     process.exit(await print(() => dryRun.tryUpdates(module, adjust, backup, signal, log)));
   }

@@ -1,5 +1,4 @@
 /** The entry point of `microcluster migration` and `microcluster data`, which run the application's main file. */
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { ModulesContainer } from '@nestjs/core';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
@@ -16,9 +15,7 @@ export const TOOL_ENTRY_PROVIDER = provide(
   async ({ args, modules }) => {
     const directory = process.env['MICROCLUSTER_PLAN_DIRECTORY'];
     if (!directory) return new ToolEntry();
-    const { handleToolRequest } = await loadOnDemand(
-      () => import('../../tooling/tool-requests.js'),
-    );
+    const { handleToolRequest } = await import('../../tooling/tool-requests.js');
     return handleToolRequest(directory, {
       args,
       modules,

@@ -4,7 +4,6 @@
  */
 import { createReadStream } from 'node:fs';
 import { text as textOf } from 'node:stream/consumers';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { startDeadline, type RawReply, type RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
@@ -62,7 +61,7 @@ const PATH = '/core/control/backup';
 /** Large chunks reduce overhead, because each chunk passes through the event loops of two processes. */
 const CHUNK_BYTES = 1024 * 1024;
 
-const loadSchemas = () => loadOnDemand(() => import('../../protocol/backup-status.js'));
+const loadSchemas = () => import('../../protocol/backup-status.js');
 
 /**
  * Writes a backup to `file`.
@@ -100,7 +99,7 @@ export async function checkBackup(
   { file, location }: PlainBackup,
   signal?: AbortSignal,
 ): Promise<VerifiedBackup> {
-  const { verifyBackup } = await loadOnDemand(() => import('./verify-backup.js'));
+  const { verifyBackup } = await import('./verify-backup.js');
   signal?.throwIfAborted();
   return { location, header: await verifyBackup(file, location, signal) };
 }
@@ -111,7 +110,7 @@ export async function restoreFrom(
   source: string,
   options: RestoreOptions,
 ): Promise<RestoredBackup> {
-  const { withPlainBackup } = await loadOnDemand(() => import('./backup-source.js'));
+  const { withPlainBackup } = await import('./backup-source.js');
   const { onVerified, onPreview, signal, timeoutMs = 0 } = options;
   const limits = { timeoutMs, ...(signal && { signal }) };
   return withPlainBackup(source, options, async (backup) => {
@@ -155,7 +154,7 @@ async function sendBackup(
   file: string,
   options: RequestOptions,
 ): Promise<RestoredBackup> {
-  const { headerSchema } = await loadOnDemand(() => import('./backup-format.js'));
+  const { headerSchema } = await import('./backup-format.js');
   const { restoreReplySchema } = await loadSchemas();
   const outcome = restoreReplySchema.extend(headerSchema.shape).parse(
     await client.request('POST', '/core/control/restore', {
@@ -179,7 +178,7 @@ async function writeBackup(
     response = await client.raw('GET', PATH, { timeoutMs: 0, signal });
   } catch (error) {
     if (stateDir === undefined || !isClientError(error, 'UNREACHABLE')) throw error;
-    const { takeOfflineBackup } = await loadOnDemand(() => import('./offline-backup.js'));
+    const { takeOfflineBackup } = await import('./offline-backup.js');
     return takeOfflineBackup(stateDir, file, '', signal);
   }
   const { status, statusText, body } = response;
@@ -189,6 +188,6 @@ async function writeBackup(
     const text = `${PATH} responded with status ${status} but no error`;
     throw MicroclusterClientError.local('BAD_REPLY', text);
   }
-  const { writeBackupFile } = await loadOnDemand(() => import('./write-backup-file.js'));
+  const { writeBackupFile } = await import('./write-backup-file.js');
   return writeBackupFile(file, body, signal);
 }

@@ -1,7 +1,6 @@
 /** Takes the backups of one destination when they are due, and deletes the oldest ones. */
 import { randomBytes } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
@@ -147,7 +146,7 @@ export class BackupSchedule {
   private async encryption(): Promise<((bytes: Bytes) => Bytes) | undefined> {
     const { recipients } = this.deps.settings;
     if (recipients.length === 0) return undefined;
-    return (await loadOnDemand(() => import('./age.js'))).encryptionFor(recipients);
+    return (await import('./age.js')).encryptionFor(recipients);
   }
 
   private async store(

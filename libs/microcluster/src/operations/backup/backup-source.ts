@@ -5,7 +5,6 @@ import { open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import type { Decrypter } from 'age-encryption';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
@@ -43,7 +42,7 @@ export async function withPlainBackup<T>(
   const identities =
     identityFile === undefined
       ? undefined
-      : await (await loadOnDemand(() => import('./age.js'))).readIdentities(identityFile);
+      : await (await import('./age.js')).readIdentities(identityFile);
   const location =
     options.latest === true
       ? latestOf(await listStoredBackups(source, options), source).location
@@ -123,7 +122,7 @@ async function* decrypted(
         `${location} is encrypted; pass the file with its age private key as --identity FILE`,
       );
     }
-    const { decrypt, withoutArmor } = await loadOnDemand(() => import('./age.js'));
+    const { decrypt, withoutArmor } = await import('./age.js');
     yield* decrypt(encoding === 'armor' ? withoutArmor(all) : all, identities, location);
   } finally {
     await iterator.return?.();

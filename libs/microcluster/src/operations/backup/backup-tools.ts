@@ -1,5 +1,4 @@
 /** Lists and verifies backups without a daemon or a state directory. The code is loaded with the first call. */
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { VerifiedBackup } from './backup-client.js';
 import type { BackupSourceOptions } from './backup-source.js';
 import type { StorageOptions, StoredBackup } from './stored-backups.js';
@@ -9,7 +8,7 @@ export async function listBackups(
   location: string,
   options: StorageOptions = {},
 ): Promise<StoredBackup[]> {
-  const { listStoredBackups } = await loadOnDemand(() => import('./stored-backups.js'));
+  const { listStoredBackups } = await import('./stored-backups.js');
   return listStoredBackups(location, options);
 }
 
@@ -22,7 +21,7 @@ export async function verifyStoredBackup(
   source: string,
   options: BackupSourceOptions = {},
 ): Promise<VerifiedBackup> {
-  const { withPlainBackup } = await loadOnDemand(() => import('./backup-source.js'));
-  const { checkBackup } = await loadOnDemand(() => import('./backup-client.js'));
+  const { withPlainBackup } = await import('./backup-source.js');
+  const { checkBackup } = await import('./backup-client.js');
   return withPlainBackup(source, options, (backup) => checkBackup(backup, options.signal));
 }

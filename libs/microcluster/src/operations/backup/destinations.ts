@@ -1,6 +1,5 @@
 /** The destinations of scheduled backups. They differ in who owns the backups, and in which member takes them. */
 import { randomBytes } from 'node:crypto';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { createDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import type { ParsedBackups } from '../../settings/backup-settings.js';
 import { s3UrlOf, type S3Location } from '../../settings/s3-settings.js';
@@ -54,7 +53,7 @@ function clusterBucket(s3: S3Location, { clusterId, isLeader }: DestinationDeps)
     kind: 's3',
     location: s3UrlOf(s3),
     async open(signal) {
-      const { S3Storage } = await loadOnDemand(() => import('./storage/s3-storage.js'));
+      const { S3Storage } = await import('./storage/s3-storage.js');
       const mark = await clusterId(signal);
       const key = s3.key === '' ? mark : `${s3.key}/${mark}`;
       return { storage: new S3Storage({ ...s3, key }), mark };

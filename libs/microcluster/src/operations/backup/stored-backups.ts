@@ -1,6 +1,5 @@
 /** Finds scheduled backups in a directory or in S3. It needs no daemon. */
 import path from 'node:path';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { S3Connection } from '../../settings/s3-options.js';
@@ -88,7 +87,7 @@ export function latestOf(backups: readonly StoredBackup[], location: string): St
 /** The storage at a path or an `s3://` URL. */
 export async function storageAt(location: string, options: StorageOptions): Promise<BackupStorage> {
   if (!isS3Url(location)) return new DirectoryStorage(path.resolve(location));
-  const { S3Storage } = await loadOnDemand(() => import('./storage/s3-storage.js'));
+  const { S3Storage } = await import('./storage/s3-storage.js');
   const { s3 = {}, environment = process.env } = options;
   return new S3Storage(parseS3Location(location, s3, environment));
 }

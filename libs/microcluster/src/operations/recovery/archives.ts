@@ -4,7 +4,6 @@ import { open, mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { syncDirectory, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { fileNameOf, STATE_LAYOUT } from '../../state/layout.js';
@@ -16,7 +15,7 @@ const PRIVATE_FILE = 0o600;
 const READ_OPTIONS = { strict: true, maxDecompressionRatio: 1100 };
 
 /** Every daemon imports this file, but few ever see a recovery. */
-const loadTar = () => loadOnDemand(() => import('tar'));
+const loadTar = () => import('tar');
 
 /** The file name of a backup taken at `time`, in local time, such as `db_backup.2026-01-31T235959Z.tar.gz`. */
 export function backupName(time: Date): string {

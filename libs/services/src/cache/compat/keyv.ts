@@ -2,7 +2,6 @@
  * Tells a store which Keyv instances use it. Keyv has no API for that, and Nest creates its Keyv itself. Keyv 5 calls
  * its own `generateIterator()` whenever it gets an iterable store, so this file wraps that method.
  */
-import { statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Keyv } from 'keyv';
 
@@ -52,8 +51,6 @@ function wrap(type: typeof Keyv): void {
 /** The package has one class for `import` and another for `require()`. */
 function keyvClasses(): (typeof Keyv)[] {
   try {
-    // After the stat of a socket, Node.js 20 and 22 ignore pnpm's symlinks until the next stat (nodejs/node#51142).
-    statSync('/');
     return [Keyv, createRequire(import.meta.url)('keyv').Keyv];
   } catch {
     // A bundled application has no node_modules.

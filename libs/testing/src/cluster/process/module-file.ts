@@ -1,5 +1,4 @@
 /** Identifies a root module by the file that exports it, because a class cannot be sent to another process. */
-import { loadOnDemand } from '@microcluster/dqlite/internal/stat-buffer';
 import type { RunDaemonOptions } from '@microcluster/nest';
 import type { TestingModuleBuilder } from '@nestjs/testing';
 import type { MemberPlan } from '../cluster-member.js';
@@ -61,7 +60,7 @@ export async function importModule({ url, module, override, configure }: ModuleE
   readonly override?: MemberOverride;
   readonly configure?: ConfigureApplication;
 }> {
-  const exported: Readonly<Record<string, unknown>> = await loadOnDemand(() => import(url));
+  const exported: Readonly<Record<string, unknown>> = await import(url);
   const missing = (what: string, name: string) => {
     const names = Object.keys(exported).join(', ') || 'nothing';
     return new TypeError(`${url} exports no ${what} "${name}". Use one of its exports: ${names}`);
