@@ -81,7 +81,7 @@ export { shortestSingle } from './typeorm/ported/numbers.js';
 export { portedFrom } from './typeorm/ported/ported-from.js';
 export { disableLocalReads } from './typeorm/compat/schema-query-runner.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
-export { OnDemandAsyncStorage } from './typeorm/on-demand-async-storage.js';
+export { AsyncScopes } from './typeorm/async-scopes.js';
 export { createMetadataTable } from './typeorm/compat/utilities.js';
 export { declaredType, toDate, wasDeclaredAs } from './typeorm/column-types.js';
 export { impliedFormat, storageFormat } from './typeorm/dialects/storage-formats.js';

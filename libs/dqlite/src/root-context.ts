@@ -1,8 +1,8 @@
 /**
  * Separates the async context of new work from that of the code that starts it.
  *
- * Before Node 24, `enterWith()` stores its value in the async resource that is running. Each call therefore gets a new
- * resource, and no other code ever runs in `root`.
+ * With `--no-async-context-frame`, `enterWith()` stores its value in the async resource that is running. Each call
+ * therefore gets a new resource, and no other code ever runs in `root`.
  */
 import { AsyncResource } from 'node:async_hooks';
 

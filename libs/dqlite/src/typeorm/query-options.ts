@@ -6,7 +6,7 @@ import { anySignal } from '../any-signal.js';
 import { checkReadOptions } from '../client/local/read-options.js';
 import type { SqlCallOptions } from '../engine/engine.js';
 import { performance } from '../timers.js';
-import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
+import { AsyncScopes } from './async-scopes.js';
 
 /** The options for which an inner scope takes precedence. */
 const SETTINGS = [
@@ -26,7 +26,7 @@ interface Scope {
   readonly settings: SqlCallOptions;
 }
 
-const scopes = new OnDemandAsyncStorage<Scope>();
+const scopes = new AsyncScopes<Scope>();
 const UNLIMITED: SqlCallOptions = {};
 
 /**

@@ -5,13 +5,12 @@
  * repository's write and the transaction would deadlock.
  */
 import type { Driver, QueryRunner } from 'typeorm';
-import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
+import { AsyncScopes } from './async-scopes.js';
 import type { DeadlineFactory, TransactionLevel } from './transaction-level.js';
 
 /** A query runner whose transaction other runners can join. */
 export interface ScopeRunner extends QueryRunner {
   readonly driver: Driver;
-  keepScopesUntilRelease(): void;
   currentLevel(): TransactionLevel | undefined;
   levelToJoin(level: TransactionLevel | undefined): TransactionLevel | undefined;
   /** Defined on the runner of an optimistic transaction. */
@@ -25,7 +24,7 @@ export interface TransactionScope {
   level: TransactionLevel | undefined;
 }
 
-export const transactionScopes = new OnDemandAsyncStorage<TransactionScope>();
+export const transactionScopes = new AsyncScopes<TransactionScope>();
 
 /** The transaction that a new query runner of `driver` joins. Read transactions are never joined. */
 export function ambientLevel(driver: Driver): TransactionLevel | undefined {

@@ -52,7 +52,6 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     new Deadline(this.callOptions(), this.driver.engine.deadlineMs);
   /** Serializes the outermost `transaction()` calls on a runner that the application shares between them. */
   private outermostCalls: FifoLock | undefined;
-  private releaseScopes: (() => void) | undefined;
 
   constructor(driver: EngineDriver, mode: ReplicationMode) {
     super(driver, mode);
@@ -74,11 +73,6 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   levelToJoin(scoped: TransactionLevel | undefined): TransactionLevel | undefined {
     const level = scoped?.joinable ?? this.base?.joinable;
     return level && this.innermostOwn(level);
-  }
-
-  /** Code that outlives a callback or a subscriber must still be recognized, for as long as it can use this runner. */
-  keepScopesUntilRelease(): void {
-    if (!this.isReleased) this.releaseScopes ??= transactionScopes.keepEnabled();
   }
 
   /** Runs `work` in a transaction, which is nested if the caller is already in one. */
@@ -141,10 +135,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   override async release(): Promise<void> {
     if (this.base?.owner.runner === this) this.base.discard();
-    const released = super.release();
-    this.releaseScopes?.();
-    this.releaseScopes = undefined;
-    await released;
+    await super.release();
   }
 
   /** As in TypeORM, commits the transactions that this runner has begun, and releases the runner. */
@@ -285,9 +276,8 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   /** Calls the callback of a transaction, and waits for the work that it has started. */
   private async runWork<T>(level: TransactionLevel, work: TransactionWork<T>): Promise<T> {
-    // Give a read transaction no scope, because a scope slows down every promise of the process.
+    // Give a read transaction no scope, because no other runner joins it.
     const isScoped = this.mode !== 'slave' || level.parent !== undefined;
-    if (isScoped) this.keepScopesUntilRelease();
     let result: T;
     try {
       result = await (isScoped ? this.within(level, () => work(this.manager)) : work(this.manager));

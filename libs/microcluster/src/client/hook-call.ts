@@ -9,18 +9,10 @@ import type { IncomingHttpHeaders } from 'node:http';
 export const HOOK_CALL_HEADER = 'x-microcluster-hook';
 
 const context = new AsyncLocalStorage<string>();
-let running = 0;
 
 /** Runs `hook` as the call `id`. */
-export async function runAsHookCall<T>(id: string, hook: () => Promise<T>): Promise<T> {
-  running += 1;
-  try {
-    return await context.run(id, hook);
-  } finally {
-    running -= 1;
-    // Stop tracking asynchronous contexts, which slows down every request before Node 24.
-    if (running === 0) context.disable();
-  }
+export function runAsHookCall<T>(id: string, hook: () => Promise<T>): Promise<T> {
+  return context.run(id, hook);
 }
 
 /** The ID of the hook call that the current code belongs to. */

@@ -1,6 +1,6 @@
 /** Lets flags, a testing module or a migration dry run change the application's options before they are validated. */
 import type { ValueProvider } from '@nestjs/common';
-import { OnDemandAsyncStorage } from '@microcluster/dqlite/internal';
+import { AsyncScopes } from '@microcluster/dqlite/internal';
 import type { Routes } from '../settings/network-routes.js';
 import type { DaemonArgs } from './daemon-args.js';
 
@@ -19,7 +19,7 @@ export type DaemonArgsAdjustment = (
 /** The injection token of the adjustment. `@microcluster/testing` overrides its provider. */
 export const DAEMON_ARGS_ADJUSTMENT = Symbol.for('@microcluster/nest:daemon-args-adjustment');
 
-const adjustments = new OnDemandAsyncStorage<DaemonArgsAdjustment>();
+const adjustments = new AsyncScopes<DaemonArgsAdjustment>();
 
 /** Leaves the options unchanged, except within {@link withAdjustment}. */
 export const DEFAULT_ADJUSTMENT: ValueProvider<DaemonArgsAdjustment> = {

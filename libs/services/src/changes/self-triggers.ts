@@ -29,7 +29,6 @@ const DELAY_SUCCESSOR = `UPDATE cluster_jobs
 @Injectable()
 export class SelfTriggers {
   private readonly runs = new AsyncLocalStorage<{ hasWritten: boolean }>();
-  private running = 0;
   /** The log's head at the last check. It keeps the next check short if jobs have waited long. */
   private revision = 0;
 
@@ -39,8 +38,6 @@ export class SelfTriggers {
     writes: LocalWrites,
     runtime: ServiceRuntime,
   ) {
-    // Disable the storage between runs, because it makes Node before version 24 track every promise of the process.
-    this.runs.disable();
     runtime.register(async ({ closing }) => {
       const unsubscribe = writes.onWrite(() => {
         const run = this.runs.getStore();
@@ -59,12 +56,9 @@ export class SelfTriggers {
   ): Promise<void> {
     const run = { hasWritten: false };
     const after = Math.max(this.revision, data.revision ?? 0);
-    this.running += 1;
     try {
       await this.runs.run(run, reconcile);
     } finally {
-      this.running -= 1;
-      if (this.running === 0) this.runs.disable();
       // A failed check only restarts the count, and must not fail the run.
       if (run.hasWritten)
         await this.database

@@ -5,13 +5,10 @@
 import type { DataSource, ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { EntityMetadata } from 'typeorm/metadata/EntityMetadata.js';
-import { OnDemandAsyncStorage } from '../on-demand-async-storage.js';
+import { AsyncScopes } from '../async-scopes.js';
 
-const persisting = new OnDemandAsyncStorage<true>();
-/**
- * Whether any entity of a data source has such a column. If none has, no async scope is opened, because a scope slows
- * down every promise.
- */
+const persisting = new AsyncScopes<true>();
+/** Whether any entity of a data source has such a column. If none has, `save()` avoids the cost of an async scope. */
 const hasMarkedColumns = new WeakMap<readonly EntityMetadata[], boolean>();
 
 /** A value that already has the form of the entity's property. */

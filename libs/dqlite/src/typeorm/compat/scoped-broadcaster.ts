@@ -21,10 +21,8 @@ export function scopedBroadcaster(runner: ScopeRunner): Broadcaster {
         // A method either returns a promise, or appends promises to its first argument.
         const promises = args[0] instanceof BroadcasterResult ? args[0].promises : [];
         const earlier = promises.length;
-        const started = (): readonly unknown[] => promises.slice(earlier);
-        if (runner.isTransactionActive) runner.keepScopesUntilRelease();
-        const result = outsidePersisting(() => transactionScopes.run(scope, call, started));
-        for (const work of [result, ...started()]) scope.level?.addPending(work);
+        const result = outsidePersisting(() => transactionScopes.run(scope, call));
+        for (const work of [result, ...promises.slice(earlier)]) scope.level?.addPending(work);
         return result;
       };
     },

@@ -46,5 +46,5 @@ function isInDiscardedAttempt(reason: unknown): boolean {
     const at = level && expected.get(level.connection);
     return at !== undefined && (isOfDatabase || performance.now() - at < OWN_ERRORS_MS);
   };
-  return transactionScopes.findAfterEnd(isDiscarded) !== undefined;
+  return transactionScopes.find(isDiscarded) !== undefined;
 }

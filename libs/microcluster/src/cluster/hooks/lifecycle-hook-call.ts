@@ -37,15 +37,14 @@ export class LifecycleHookCall {
     return `${this.method} of ${this.owner.name}`;
   }
 
-  /** Tracks the hook's promise. Calls `onExpired` once new queries no longer count as the hook's own. */
-  track(settled: Promise<void>, onExpired: () => void = () => undefined): void {
+  /** Tracks the hook's promise. */
+  track(settled: Promise<void>): void {
     this.settled = settled;
     const end = (): void => {
       this.hasEnded = true;
       // A query that the hook has just started without awaiting it still counts as the hook's own.
       setImmediate(() => {
         this.isExpired = true;
-        onExpired();
       });
     };
     settled.then(end, end);

@@ -60,10 +60,7 @@ export class LifecycleHookGate {
     this.resolveOpened = resolve;
   });
   private wasUsedByHook = false;
-  private isDisposed = false;
   private loggedReason: string | undefined;
-  /** How many startup hooks and priority callers are running. */
-  private running = 0;
 
   /** @param now a monotonic clock, in milliseconds */
   constructor(
@@ -116,30 +113,23 @@ export class LifecycleHookGate {
     const hook = new LifecycleHookCall(owner, method, deferredHooks);
     // Nest runs the hooks of a provider's dependencies to completion first.
     const mustFollow = deferredHooks.some((other) => owner.dependsOn(other.owner));
-    this.running += 1;
     const result = this.context.run(hook, async () => {
       if (mustFollow) await this.admits();
       await call();
     });
-    hook.track(this.recordOutcome(hook, result), () => {
-      this.running -= 1;
-      this.stopTrackingIfIdle();
-    });
+    hook.track(this.recordOutcome(hook, result));
     await Promise.race([hook.settled, hook.deferred]);
   }
 
   /** Runs application code that the daemon awaits. It may use an open database, and never waits for a closed one. */
   async runWithPriority<T>(hook: () => Promise<T>): Promise<T> {
     const caller = { hasPriority: true, hasEnded: false };
-    this.running += 1;
     try {
       return await this.context.run(caller, hook);
     } finally {
       // Work that the hook left running loses its priority.
       caller.hasPriority = false;
       caller.hasEnded = true;
-      this.running -= 1;
-      this.stopTrackingIfIdle();
     }
   }
 
@@ -248,7 +238,6 @@ export class LifecycleHookGate {
     this.isOpen = true;
     this.resolveOpened();
     this.backlog.resume();
-    this.stopTrackingIfIdle();
     const slow = setTimeout(() => {
       const hooks = [...this.unfinished].map(({ name }) => name);
       this.logger.warn({ event: 'start-hooks-slow', hooks });
@@ -271,23 +260,9 @@ export class LifecycleHookGate {
     this.isOpen = false;
   }
 
-  /** Stops tracking asynchronous contexts, once the application is closed. */
-  dispose(): void {
-    this.isDisposed = true;
-    this.stopTrackingIfIdle();
-  }
-
   /** Aborts the wait of every startup hook. Errors that hooks throw from now on are not reported as failures. */
   stop(reason: Error): void {
     this.stopping.abort(reason);
-  }
-
-  /**
-   * Once the application has started, every caller is admitted. Tracking asynchronous contexts would then only slow
-   * down each request.
-   */
-  private stopTrackingIfIdle(): void {
-    if (this.running === 0 && (this.hasStarted || this.isDisposed)) this.context.disable();
   }
 
   private get hasStarted(): boolean {

@@ -62,7 +62,7 @@ export interface DaemonDeps extends StartupRetryDeps {
   /** The application's Nest lifecycle hooks. */
   readonly hookGate: Pick<
     LifecycleHookGate,
-    'failed' | 'databaseFull' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
+    'failed' | 'databaseFull' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase'
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly clockWatch: Pick<ClockWatch, 'start'>;
@@ -359,7 +359,6 @@ export class Daemon implements DaemonView {
     if (this.shutdownResponse !== undefined) {
       await untilAbort(this.shutdownResponse, timeLimit(SHUTDOWN_RESPONSE_MS));
     }
-    this.deps.hookGate.dispose();
     await this.deps.listeners.closeAll({ drainMs: this.deps.args.drainConnectionsTimeout });
     await this.deps.trust.close();
     await this.deps.state.close();

@@ -1,8 +1,9 @@
 /**
  * Names the route or the job that a statement belongs to, so that the doctor can say which of them holds the write lock.
  *
- * Before version 24, following the asynchronous context slows down every promise of the process. Labels are therefore
- * tracked only after writers have waited. Work that began before then has no label, and is only known to be running.
+ * A label costs a new asynchronous context for each request, and a copy of the options for each statement. Labels are
+ * therefore tracked only after writers have waited. Work that began before then has no label, and is only known to be
+ * running.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { SqlCallOptions } from '@microcluster/dqlite';
@@ -20,11 +21,6 @@ export class WriteLabels {
   private readonly context = new AsyncLocalStorage<string>();
   private readonly running = new Set<LabeledWork>();
   private since = Infinity;
-
-  constructor() {
-    // Disable the storage, which Node 24 enables at its creation with `--no-async-context-frame`.
-    this.context.disable();
-  }
 
   get isTracking(): boolean {
     return this.since !== Infinity;
@@ -46,7 +42,6 @@ export class WriteLabels {
 
   stopTracking(): void {
     this.since = Infinity;
-    this.context.disable();
   }
 
   /** Gives `label` to the statements of `work`, if labels are tracked. */

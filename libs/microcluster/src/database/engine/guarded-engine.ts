@@ -18,7 +18,7 @@ import {
   ForwardingConnection,
   ForwardingEngine,
   isMemoryShortage,
-  OnDemandAsyncStorage,
+  AsyncScopes,
   rejectedGrowth,
   type Statements,
 } from '@microcluster/dqlite/internal';
@@ -48,7 +48,7 @@ export interface Guards {
   readonly growth?: GrowthGuard;
 }
 
-const reserveScope = new OnDemandAsyncStorage<true>();
+const reserveScope = new AsyncScopes<true>();
 
 /** Lets the writes of `work` use the reserve of disk space, as deletes do. The engine rejects those that do not fit. */
 export function usingReserve<T>(work: () => Promise<T>): Promise<T> {
