@@ -16,8 +16,7 @@ const flags = parseDaemonFlags({
   },
 });
 
-// These imports are deferred, so that `--help` does not wait for Nest. They are sequential, because Node 20 may fail to
-// link modules that two imports load at the same time.
+// These imports are deferred, so that `--help` does not wait for Nest.
 const { runDaemon } = await import('@microcluster/nest');
 const { appModule, configure } = await import('../app.module.js');
 const optionalModules = [];

@@ -1,5 +1,5 @@
 /** Runs the command line of this process. */
-import module from 'node:module';
+import { enableCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import type { CommandLineOptions } from './application-command.js';
 import { compiledCodeDirectory } from './compiled-code.js';
@@ -16,15 +16,8 @@ import { compiledCodeDirectory } from './compiled-code.js';
  * ```
  */
 export async function runCommandLine(options: CommandLineOptions = {}): Promise<void> {
-  // Node 22.8 and later keep compiled code between runs; Node 20 has no such function.
   const compiled = compiledCodeDirectory();
-  if (
-    compiled !== undefined &&
-    'enableCompileCache' in module &&
-    typeof module.enableCompileCache === 'function'
-  ) {
-    module.enableCompileCache(compiled);
-  }
+  if (compiled !== undefined) enableCompileCache(compiled);
 
   // The HTTP client's parser is WebAssembly. Node 20 optimizes it in the background, which would delay the exit.
   setFlagsFromString('--liftoff-only');

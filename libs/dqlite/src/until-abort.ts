@@ -9,10 +9,8 @@ import { addAbortHandler, removeAbortHandler } from './abort-handlers.js';
  * @throws the rejection of `work`
  */
 export async function untilAbort(work: Promise<unknown>, signal: AbortSignal): Promise<boolean> {
-  let onAbort = (): void => undefined;
-  const aborted = new Promise<boolean>((resolve) => {
-    onAbort = () => resolve(false);
-  });
+  const { promise: aborted, resolve } = Promise.withResolvers<boolean>();
+  const onAbort = (): void => resolve(false);
   addAbortHandler(signal, onAbort);
   // Call the listener here, because a signal that is already aborted fires no event.
   if (signal.aborted) onAbort();

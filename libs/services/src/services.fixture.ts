@@ -103,8 +103,7 @@ export function captureLog(): string[] {
 
 /** A promise that the test resolves. */
 export function deferred<T = void>() {
-  let resolve!: (value: T) => void;
-  const promise = new Promise<T>((done) => (resolve = done));
+  const { promise, resolve } = Promise.withResolvers<T>();
   return Object.assign(promise, { resolve });
 }
 

@@ -63,7 +63,7 @@ function columnWidths(lines: readonly Row[]): number[] {
   const widths: number[] = [];
   for (const line of lines) {
     line.forEach((cell, at) => {
-      widths[at] = Math.max(widths[at] ?? 0, displayWidth(cell));
+      widths[at] = Math.max(widths[at] ?? 0, stringWidth(cell));
     });
   }
   return widths;
@@ -77,17 +77,12 @@ function visible(text: string): string {
   });
 }
 
-/** Measures in pieces, because `stringWidth()` takes minutes for 300,000 characters on Node 20. */
-function displayWidth(text: string): number {
-  return (text.match(/.{1,500}/gsu) ?? []).reduce((width, piece) => width + stringWidth(piece), 0);
-}
-
 function padEnd(text: string, width: number): string {
-  return text + ' '.repeat(width - displayWidth(text));
+  return text + ' '.repeat(width - stringWidth(text));
 }
 
 function center(text: string, width: number): string {
-  const gap = width - displayWidth(text);
+  const gap = width - stringWidth(text);
   const left = Math.floor(gap / 2);
   return ' '.repeat(left) + text + ' '.repeat(gap - left);
 }

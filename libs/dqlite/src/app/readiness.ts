@@ -9,12 +9,8 @@ export class Readiness {
   readonly reject: (error: DqliteError) => void;
 
   constructor() {
-    let resolve = (): void => undefined;
-    let reject: (error: DqliteError) => void = () => undefined;
-    this.#promise = new Promise<void>((onReady, onError) => {
-      resolve = onReady;
-      reject = onError;
-    });
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    this.#promise = promise;
     this.resolve = resolve;
     this.reject = reject;
     // Prevent an unhandled rejection if no caller waits.

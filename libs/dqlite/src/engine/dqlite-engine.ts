@@ -2,7 +2,6 @@
 import { atStatement, batchOf, EMPTY_RESULT } from '../client/connection/sequence.js';
 import type { ClientLease, DqliteClient, SqlBatchStatement } from '../client/index.js';
 import { DqliteError } from '../errors/index.js';
-import { merged } from '../merged.js';
 import { copyParameters, type SqlParameter, type SqlValue } from '../values.js';
 import type {
   SqlAcquireOptions,
@@ -230,9 +229,7 @@ async function runBatch(
   const steps = batchOf(batch, options) ?? [];
   const asStored = options.asStored === true;
   const writes = steps.some(({ statement }) => statement.writes);
-  const lookupOptions: SqlCallOptions = writes
-    ? merged(options, { consistency: 'leader' })
-    : options;
+  const lookupOptions: SqlCallOptions = writes ? { ...options, consistency: 'leader' } : options;
   for (let attempt = 1; ; attempt += 1) {
     const lookups: Lookup[] = [];
     const known = new Map<string, SqlResult>();

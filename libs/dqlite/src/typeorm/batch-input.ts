@@ -2,7 +2,6 @@
 import { type Driver, InstanceChecker, QueryFailedError, TypeORMError } from 'typeorm';
 import { atStatement, classifyBatched } from '../client/connection/sequence.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
-import { merged } from '../merged.js';
 import {
   type Builder,
   checkBatchable,
@@ -45,7 +44,7 @@ export function withRows(
 ): BatchInput {
   const { source, writes } = input;
   if (!writes || !isBuilder(source)) return input;
-  return merged(input, { rows: new SavedRows(source, pending, isOwnMoment) });
+  return { ...input, rows: new SavedRows(source, pending, isOwnMoment) };
 }
 
 /** @param level the transaction in which the statement will run */

@@ -11,7 +11,6 @@ import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlExecutor, SqlResult, SqlRow } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
-import { merged } from '../merged.js';
 import { copyParameters } from '../values.js';
 import { errorAfterWrite } from './compat/autocommit.js';
 import { cacheable } from './compat/bigint-json.js';
@@ -346,7 +345,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   /** TypeORM and applications expect the values as SQLite stores them. */
   private readOptions(scoped?: SqlCallOptions): SqlCallOptions {
-    return merged(this.callOptions(scoped), { asStored: true });
+    return { ...this.callOptions(scoped), asStored: true };
   }
 
   private async *withQueryErrors(

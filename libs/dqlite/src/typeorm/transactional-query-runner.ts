@@ -12,7 +12,6 @@ import { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
 import { databaseErrorOf, errorAfterCommit, isDqliteError } from '../errors/index.js';
-import { merged } from '../merged.js';
 import { CommitSharing } from './commit-sharing.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
@@ -154,7 +153,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     const dedicated = await this.dedicatedConnection(mode === 'immediate');
     try {
       const defaults = this.sharing.beginOptions(this.dataSource.options);
-      await dedicated.begin(mode, merged(defaults, this.callOptions()));
+      await dedicated.begin(mode, { ...defaults, ...this.callOptions() });
     } catch (error) {
       if (this.base === undefined) await this.releaseUnlessPinned();
       throw error;

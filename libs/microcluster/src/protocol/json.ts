@@ -1,17 +1,8 @@
 /** Parses and writes JSON as Go does, with integers beyond 2^53 as `bigint`. */
-import { randomUUID } from 'node:crypto';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 
-/**
- * Matches the start of a string, or a number with at least 16 leading digits. Group 2 is set if the number is not an
- * integer.
- */
-const STRING_OR_LONG_NUMBER = /"|-?(\d{16,})([.eE])?/g;
-/**
- * The number of digits in the largest 64-bit integer. The protocol has no longer values, and converting them would be
- * slow.
- */
-const MAX_DIGITS = 20;
+/** No 64-bit integer has more than 20 digits. The protocol has no longer values, and converting them would be slow. */
+const INTEGER = /^-?\d{1,20}$/;
 
 /**
  * Parses JSON. An integer of at most 20 digits that is not exactly representable as a `number` becomes a
@@ -21,8 +12,8 @@ const MAX_DIGITS = 20;
  */
 export function parseJson(text: string): unknown {
   try {
-    const value: unknown = JSON.parse(text);
-    return /\d{16}/.test(text) ? reviveIntegers(text) : value;
+    // Use the slow reviver only for long integers. Shorter ones are exact.
+    return JSON.parse(text, /\d{16}/.test(text) ? reviveInteger : undefined);
   } catch (cause) {
     throw new InvalidValueError('The body is not valid JSON; send a complete JSON document.', {
       cause,
@@ -66,40 +57,8 @@ export function stringifyJson(value: unknown, options: JsonTextOptions = {}): st
   return options.escapeHtml === true ? text.replace(/[<>&]/g, escapeUnicode) : text;
 }
 
-/** Parses valid JSON. Long integers pass through `JSON.parse` as marked strings. */
-function reviveIntegers(text: string): unknown {
-  const mark = randomUUID();
-  const parts: string[] = [];
-  let copied = 0;
-  for (const { start, end } of longIntegers(text)) {
-    parts.push(text.slice(copied, start), `"${mark}${text.slice(start, end)}"`);
-    copied = end;
-  }
-  parts.push(text.slice(copied));
-  return JSON.parse(parts.join(''), (_key, item: unknown) =>
-    typeof item === 'string' && item.startsWith(mark) ? BigInt(item.slice(mark.length)) : item,
-  );
-}
-
-/**
- * Finds the integers that a `number` cannot hold. It skips strings by scanning, because matching a long string with a
- * regular expression would overflow the stack.
- */
-function* longIntegers(text: string): Generator<{ readonly start: number; readonly end: number }> {
-  const pattern = new RegExp(STRING_OR_LONG_NUMBER);
-  for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
-    const [found, digits = '', fraction] = match;
-    const { index: start } = match;
-    const end = start + found.length;
-    if (found === '"') {
-      pattern.lastIndex = endOfString(text, end);
-      continue;
-    }
-    // The tail of a fraction or an exponent, such as in 0.1234567890123456, is not an integer.
-    const isInteger = fraction === undefined && !/[\d.eE+]/.test(text[start - 1] ?? '');
-    if (!isInteger || digits.length > MAX_DIGITS || Number.isSafeInteger(Number(found))) continue;
-    yield { start, end };
-  }
+function reviveInteger(_key: string, value: unknown, { source = '' } = {}): unknown {
+  return !Number.isSafeInteger(value) && INTEGER.test(source) ? BigInt(source) : value;
 }
 
 /** The offset after the string whose content starts at `from`. */

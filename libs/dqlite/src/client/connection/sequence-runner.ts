@@ -1,6 +1,5 @@
 /** Encodes sequences, and runs those that do not take part in a group commit. */
 import { toError } from '../../errors/index.js';
-import { merged } from '../../merged.js';
 import { Deadline } from '../deadline.js';
 import { classify } from '../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
@@ -85,7 +84,7 @@ export class SequenceRunner {
     return steps.map((step) => {
       try {
         const frame = this.frames.encode(step.statement, step.parameters);
-        return merged(step, { frame, needsRefresh: this.server.needsRefresh(step.statement) });
+        return { ...step, frame, needsRefresh: this.server.needsRefresh(step.statement) };
       } catch (error) {
         throw atStatement(error, step.index);
       }

@@ -24,7 +24,6 @@ import type {
   TransactionMode,
 } from '../../engine/engine.js';
 import { databaseErrorOf, DqliteError, isDqliteError, toError } from '../../errors/index.js';
-import { merged } from '../../merged.js';
 import { performance } from '../../timers.js';
 import { copyParameter, type SqlParameter } from '../../values.js';
 import { transactionEnded } from '../transaction-level.js';
@@ -141,17 +140,13 @@ export class OptimisticConnection implements SqlConnection {
     const read = { sql, parameters: parameters.map(this.#keep) };
     const startedAt = performance.now();
     // The check has the consistency level of the transaction, so this read need not be linearizable.
-    const running = this.engine.run(
-      sql,
-      read.parameters,
-      merged(options, { consistency: 'leader' }),
-    );
+    const running = this.engine.run(sql, read.parameters, { ...options, consistency: 'leader' });
     this.#running.add(running);
     try {
       const result = await running;
       const expectRows = result.rows.map((row) => row.map(this.#keep));
       const reads = this.isAfterCallback ? this.#unawaitedReads : this.#reads;
-      reads.push(merged(read, { expectRows }));
+      reads.push({ ...read, expectRows });
       const isSlow = performance.now() - startedAt >= SLOW_MS;
       this.needsLock ||= isSlow || reads.length > MAX_READS || this.#bytes > MAX_BYTES;
       return result;
@@ -230,7 +225,7 @@ export class OptimisticConnection implements SqlConnection {
     const batch = [...reads, ...statements];
     try {
       const results =
-        batch.length === 0 ? [] : await executor.batch(batch, merged(options, { asStored: true }));
+        batch.length === 0 ? [] : await executor.batch(batch, { ...options, asStored: true });
       this.#isChecked = true;
       return results;
     } catch (error) {

@@ -38,7 +38,7 @@ export function jsonType(column: Declaration): ValueType {
   });
 }
 
-/** Like mysql2, returns a large integer as a string. Node passes the source text from version 22 on. */
+/** Like mysql2, returns a large integer as a string. */
 function keepDigits(_: string, value: unknown, { source = '' } = {}): unknown {
   return !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? source : value;
 }

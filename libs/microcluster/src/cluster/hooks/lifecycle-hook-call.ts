@@ -16,8 +16,7 @@ export class LifecycleHookCall {
   /** Settles with the hook. */
   settled: Promise<void> = Promise.resolve();
   /** Resolves when the hook begins to wait for the database. */
-  readonly deferred: Promise<void>;
-  private resolveDeferred: () => void = () => undefined;
+  readonly deferred = Promise.withResolvers<void>();
   /** Once this is true, new queries come from work that the hook left running, not from the hook itself. */
   private isExpired = false;
   private firstQueryAt: number | undefined;
@@ -27,11 +26,7 @@ export class LifecycleHookCall {
     readonly owner: HookOwner,
     private readonly method: string,
     readonly predecessors: readonly LifecycleHookCall[],
-  ) {
-    this.deferred = new Promise((resolve) => {
-      this.resolveDeferred = resolve;
-    });
-  }
+  ) {}
 
   get name(): string {
     return `${this.method} of ${this.owner.name}`;
@@ -64,6 +59,6 @@ export class LifecycleHookCall {
 
   defer(): void {
     this.isDeferred = true;
-    this.resolveDeferred();
+    this.deferred.resolve();
   }
 }

@@ -55,10 +55,7 @@ export class LifecycleHookGate {
   private readonly stopping = new AbortController();
   private hasBegun = false;
   private isOpen = false;
-  private resolveOpened: () => void = () => undefined;
-  private readonly opened = new Promise<void>((resolve) => {
-    this.resolveOpened = resolve;
-  });
+  private readonly opened = Promise.withResolvers<void>();
   private wasUsedByHook = false;
   private loggedReason: string | undefined;
 
@@ -118,7 +115,7 @@ export class LifecycleHookGate {
       await call();
     });
     hook.track(this.recordOutcome(hook, result));
-    await Promise.race([hook.settled, hook.deferred]);
+    await Promise.race([hook.settled, hook.deferred.promise]);
   }
 
   /** Runs application code that the daemon awaits. It may use an open database, and never waits for a closed one. */
@@ -236,7 +233,7 @@ export class LifecycleHookGate {
    */
   async open(): Promise<void> {
     this.isOpen = true;
-    this.resolveOpened();
+    this.opened.resolve();
     this.backlog.resume();
     const slow = setTimeout(() => {
       const hooks = [...this.unfinished].map(({ name }) => name);
@@ -284,7 +281,7 @@ export class LifecycleHookGate {
   }
 
   private async waitForTurn(hook: LifecycleHookCall, signal?: AbortSignal): Promise<void> {
-    const turn = this.opened.then(() =>
+    const turn = this.opened.promise.then(() =>
       Promise.all(hook.predecessors.map((other) => other.settled)),
     );
     const { signal: stopped } = this.stopping;

@@ -1,6 +1,5 @@
 /** Finds the differences between the entities and the database that make statements fail. */
 import type { EntityMetadata } from 'typeorm';
-import { groupBy } from '../sql/group-by.js';
 import { foldName } from '../sql/sql-literals.js';
 
 export interface EntityMismatch {
@@ -44,10 +43,10 @@ async function mismatchesOf(
   entities: readonly EntityMetadata[],
   query: Query,
 ): Promise<EntityMismatch[]> {
-  const tables = groupBy(entities, ({ tableName }) => foldName(tableName));
+  const tables = Map.groupBy(entities, ({ tableName }) => foldName(tableName));
   if (tables.size === 0) return [];
   const rows = await query(COLUMNS, [JSON.stringify([...tables.keys()])]);
-  const columns = groupBy(rows, ([table]) => String(table));
+  const columns = Map.groupBy(rows, ([table]) => String(table));
   return [...tables].flatMap(([table, own]) =>
     compare(
       own,

@@ -124,7 +124,7 @@ function matcherOf(path: string): RegExp {
     .split('/')
     .map((part) => {
       if (part.includes('*')) return '.*';
-      return part.includes(':') ? '[^/]+' : part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+      return part.includes(':') ? '[^/]+' : RegExp.escape(part);
     })
     .join('/');
   return new RegExp(`^${source}$`);

@@ -32,7 +32,6 @@ export function encryptionFor(recipients: readonly string[]): (bytes: Bytes) => 
     }
   }
   return async function* encrypt(bytes) {
-    // Do not use `Readable.toWeb`, which buffers thousands of chunks on Node 20.
     yield* await encrypter.encrypt(ReadableStream.from(bytes));
   };
 }

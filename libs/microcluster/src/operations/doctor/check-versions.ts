@@ -1,5 +1,4 @@
 /** Checks that all members run the same release, schema version, API extensions and engine. */
-import { groupBy } from '../../database/sql/group-by.js';
 import { describeSchema } from '../../database/tables/schema-versions.js';
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
@@ -68,7 +67,7 @@ interface Comparison {
 }
 
 function differing(members: readonly Reporter[], comparison: Comparison): Finding[] {
-  const groups = groupBy(members, ({ report }) => comparison.of(report));
+  const groups = Map.groupBy(members, ({ report }) => comparison.of(report));
   if (groups.size < 2) return [];
   const described = [...groups].map(
     ([value, group]) => `${formatList(group.map(({ name }) => name))}: ${value || 'none'}`,

@@ -3,7 +3,6 @@ import { type Nodes, following, is, itemsOf, parseSql } from '@microcluster/dqli
 import { z } from 'zod';
 import type { SchemaObject } from '../../copy/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../../copy/virtual-tables.js';
-import { groupBy } from '../../sql/group-by.js';
 import { normalize } from '../../sql/sql-comparison.js';
 import { foldName } from '../../sql/sql-literals.js';
 import {
@@ -83,7 +82,7 @@ export function snapshotOf(
   const definitions = objects
     .filter((object) => !isOrdinaryTable(object))
     .map((object) => toDefinition(object, previous));
-  const byTable = groupBy(definitions, ({ table }) => table);
+  const byTable = Map.groupBy(definitions, ({ table }) => table);
   const tables = objects
     .filter((object) => isOrdinaryTable(object) && !shadows.has(object))
     .map((object) => toTable(object, byTable.get(foldName(object.name)) ?? [], previous));
