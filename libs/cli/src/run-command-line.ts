@@ -19,7 +19,7 @@ export async function runCommandLine(options: CommandLineOptions = {}): Promise<
   const compiled = compiledCodeDirectory();
   if (compiled !== undefined) enableCompileCache(compiled);
 
-  // The HTTP client's parser is WebAssembly. Node 20 optimizes it in the background, which would delay the exit.
+  // The HTTP client's parser is WebAssembly. Node optimizes it in the background, which would delay the exit.
   setFlagsFromString('--liftoff-only');
 
   // Handle a pipe that the reader has closed early, as `| head` does.

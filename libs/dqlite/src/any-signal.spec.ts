@@ -1,4 +1,4 @@
-import { getEventListeners, once } from 'node:events';
+import { addAbortListener, getEventListeners, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -57,6 +57,17 @@ describe('a combined signal', () => {
     source.abort('stop');
     await heard;
     expect(held.reason).toBe('stop');
+  });
+
+  it('aborts with a timeout signal from which other code has removed its listener', async () => {
+    const combine = () => {
+      const timeout = AbortSignal.timeout(500);
+      const combined = anySignal(timeout);
+      addAbortListener(timeout, () => undefined)[Symbol.dispose]();
+      return combined;
+    };
+    const signal = combine();
+    await expect.poll(() => collectGarbage().then(() => signal.aborted)).toBe(true);
   });
 
   it('is collected together with its sources, even if it has a listener', async () => {

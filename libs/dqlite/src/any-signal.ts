@@ -1,6 +1,6 @@
 /**
- * Combines abort signals without `AbortSignal.any()`. On Node 20, that function leaves an entry in each of its sources
- * until the source is collected, and many of our sources live as long as the process.
+ * Combines abort signals without `AbortSignal.any()`, whose result can miss a timeout. Node 26 garbage-collects a source
+ * from `AbortSignal.timeout()` once other code has added and removed a listener on it, as each statement does.
  */
 import { getEventListeners } from 'node:events';
 import { addAbortHandler, removeAbortHandler } from './abort-handlers.js';
@@ -21,8 +21,8 @@ const collected = new FinalizationRegistry((weak: WeakRef<Link>) => {
 });
 
 /**
- * Like `AbortSignal.any()`, but leaves nothing in a long-lived signal after the result has been garbage-collected. The
- * result works for as long as your code refers to it or listens to it.
+ * Like `AbortSignal.any()`, but never misses the timeout of a source. The result works for as long as your code refers
+ * to it or listens to it, and leaves nothing in a long-lived signal after it has been garbage-collected.
  *
  * @param signals `undefined` is ignored
  * @returns a signal that aborts with the reason of the first of `signals` that aborts

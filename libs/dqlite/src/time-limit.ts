@@ -10,8 +10,8 @@ export function timerMs(ms: number): number {
 }
 
 /**
- * Like `AbortSignal.timeout`, but safe to combine with `AbortSignal.any`. Node 20 and 22 garbage-collect a timeout
- * signal that only a combined signal refers to, and the combined signal then never fires.
+ * Like `AbortSignal.timeout`, but safe to combine with `AbortSignal.any`. Node can garbage-collect its own timeout
+ * signal if only a combined signal refers to it, and the combined signal then never fires.
  *
  * @param ms the timeout in milliseconds; the pending timer does not keep the process alive
  * @returns a signal whose reason is a `TimeoutError`

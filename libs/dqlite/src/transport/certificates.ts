@@ -48,7 +48,7 @@ export function alternativeNamesOf(certificate: X509Certificate): string {
   try {
     return certificate.subjectAltName ?? '';
   } catch {
-    // For a malformed extension, Node 22 and later throw, and Node 20 returns null.
+    // Node throws for a malformed extension.
     return '';
   }
 }

@@ -13,7 +13,7 @@ export async function sendRaw(
   { status, headers, body }: RawReply,
 ): Promise<void> {
   const isBuffered = typeof body === 'string' || Buffer.isBuffer(body);
-  // Close the source here. On Node 24, `pipeline` throws if its destination has closed, and leaves the source open.
+  // Close the source here. `pipeline` throws if its destination has closed, and leaves the source open.
   if (response.destroyed || response.writableEnded) {
     if (!isBuffered) body.destroy();
     return;

@@ -195,7 +195,7 @@ describe('controller responses', () => {
   });
 
   it('can stream, redirect or have no body', async () => {
-    // Node 24 can send both parts in one chunk.
+    // Node can send both parts in one chunk.
     expect((await fetchThing('stream')).body).toMatch(/^(?:1\r\na\r\n1\r\nb|2\r\nab)\r\n0\r\n/);
     expect((await fetchThing('move')).headers['location']).toBe('/things/text');
     const gone = await fetchThing('gone', 'POST');

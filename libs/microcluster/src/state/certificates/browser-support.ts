@@ -46,7 +46,7 @@ export function textOf({ problem, advice }: BrowserProblem): string {
   return `${problem}; ${advice}`;
 }
 
-/** The common name in a subject or an issuer. Contrary to its type, an empty one is `undefined` on Node 20. */
+/** The common name in a subject or an issuer. Contrary to its type, an empty one is `undefined` on Node 26.8. */
 export function commonNameIn(name = ''): string {
   return /^CN=(.*)$/m.exec(name)?.[1] ?? name;
 }

@@ -54,7 +54,7 @@ export function publicKeyIdOf(pem: string): string | undefined {
 
 /** The attributes of the subject, such as `O=LXD`. */
 export function subjectOf(pem: string): readonly string[] {
-  // Contrary to its type, an empty subject is undefined on Node 20.
+  // Contrary to its type, an empty subject is undefined on Node 26.8.
   const { subject } = parseCertificate(pem);
   return subject ? subject.split('\n') : [];
 }
