@@ -77,7 +77,7 @@ export function nearestVariable(name: string): string | undefined {
 /** The Dice coefficient of the letter pairs. By edit distance, `BACKUP_DIR` would be nearest to `BACKUP_KEEP`. */
 function similarity(a: string, b: string): number {
   const [left, right] = [letterPairs(a), letterPairs(b)];
-  return (2 * [...left].filter((pair) => right.has(pair)).length) / (left.size + right.size);
+  return (2 * left.intersection(right).size) / (left.size + right.size);
 }
 
 function letterPairs(name: string): Set<string> {
