@@ -1,5 +1,6 @@
 /** Runs the command line of this process. */
-import { enableCompileCache } from 'node:module';
+// A named import would fail with a SyntaxError on an outdated Node, before the version check can run.
+import module from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import type { CommandLineOptions } from './application-command.js';
 import { compiledCodeDirectory } from './compiled-code.js';
@@ -17,7 +18,7 @@ import { compiledCodeDirectory } from './compiled-code.js';
  */
 export async function runCommandLine(options: CommandLineOptions = {}): Promise<void> {
   const compiled = compiledCodeDirectory();
-  if (compiled !== undefined) enableCompileCache(compiled);
+  if (compiled !== undefined) module.enableCompileCache?.(compiled);
 
   // The HTTP client's parser is WebAssembly. Node optimizes it in the background, which would delay the exit.
   setFlagsFromString('--liftoff-only');

@@ -5,6 +5,10 @@
  * therefore gets a new resource, and no other code ever runs in `root`.
  */
 import { AsyncResource } from 'node:async_hooks';
+import { checkNodeVersion } from './compat/node/version.js';
+
+// Check here, because every daemon, client and data source loads this module, and depends on Node's async context.
+checkNodeVersion();
 
 /** Holds the context in which this module was loaded, before the application has started. */
 const root = new AsyncResource('MicroclusterRoot');
