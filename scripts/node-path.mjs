@@ -1,17 +1,15 @@
 /**
  * Prints a `PATH` on which `node` is the supported version, for `npm run demo`, `npm test` and `.ci/run`. On Linux with
- * Node 20.19 to 25, it first installs that version into the cache.
+ * an older Node, from 20.19 on, it first installs that version into the cache.
  */
 import { delimiter, join } from 'node:path';
 import { run } from '../libs/engine/support/run.mjs';
+import { isNodeAtLeast, isNodeSupported } from './node-version.mjs';
 import { runScript } from './options.mjs';
 import { cachedNode, NODE_VERSION } from './setup/cached-packages.mjs';
 import { installSystemPackages } from './setup/system-packages.mjs';
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-const canInstall = process.platform === 'linux' && (major > 20 || (major === 20 && minor >= 19));
-
-if (major < Number.parseInt(NODE_VERSION, 10) && canInstall) {
+if (!isNodeSupported && isNodeAtLeast(20, 19) && process.platform === 'linux') {
   await runScript(async () => {
     const folder = await cachedNode(NODE_VERSION, console.error);
     const { code, output } = await run(join(folder, 'node'), ['--version']);

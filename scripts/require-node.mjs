@@ -3,9 +3,11 @@
  *
  * Every script imports this module first, so that it runs before any module that uses a newer API.
  */
-if (Number.parseInt(process.versions.node, 10) < 26) {
+import { isNodeSupported } from './node-version.mjs';
+
+if (!isNodeSupported) {
   console.error(
-    `Error: Node ${process.versions.node} is too old. Install Node 26, for example from https://nodejs.org/en/download`,
+    `Error: Node ${process.versions.node} is too old. Install Node 26.8 or later, for example from https://nodejs.org/en/download`,
   );
   process.exit(1);
 }

@@ -349,7 +349,7 @@ export const GROUPS = {
     about: 'The demo on a machine with Node 20.19, 22 or 24, where it installs Node 26 first',
     minutes: 1,
     files: [],
-    covers: [/^scripts\/(?:demo|node-path|require-node|setup)\b/],
+    covers: [/^scripts\/(?:demo|node-path|node-version|require-node|setup)\b/],
   },
 };
 
