@@ -112,7 +112,7 @@ describe.runIf(isDebian).each([
     // The second confirmation stores the same value as the first.
     for (let i = 0; i < 2; i++) await reader.query('SELECT 1');
     // Kill the process, because a graceful stop waits for a voter to replace it.
-    process.kill(host.pid!, 'SIGKILL');
+    process.kill(Number(host.pid), 'SIGKILL');
     await host.stop();
 
     const unconfirmed = await reader.query('SELECT 1', [], { consistency: 'leader' });

@@ -40,7 +40,8 @@ export function variedEntities(model: Model, variant: Variant, code: Application
   const transformer = { to: convert('to'), from: convert('from') };
   return entitiesOf(model).map(({ options }) => {
     const label = {
-      ...options.columns.label!,
+      type: 'text' as const,
+      ...options.columns.label,
       ...(variant.transformer !== 'none' && { transformer }),
     };
     const extra = options.columns.extra?.query && {
