@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -84,6 +85,19 @@ describe('the recovery archive', () => {
     expect(await digestOfContents(file)).toMatch(/^[\da-f]{64}$/);
   });
 
+  it('is rejected if a bit is flipped, even if its last entry ends at a buffer boundary', async () => {
+    const database = path.join(root, 'database');
+    await mkdir(database);
+    for (const entry of validEntries) await writeFile(path.join(database, entry.path), 'a');
+    await writeFile(path.join(database, 'open-1'), randomBytes(256 * 1024 - 8 * 512));
+    await packDatabase(database, file);
+    const bytes = await readFile(file);
+    bytes[100_000] ^= 1;
+    await writeFile(file, bytes);
+
+    await expect(unpackDatabase(file, target)).rejects.toThrow('incorrect data check');
+  });
+
   it('is unpacked in the layout that Go writes, with private modes', async () => {
     const entries: Entry[] = [
       { path: './', type: 'Directory' },
@@ -131,6 +145,7 @@ describe('the recovery archive', () => {
     ['not an archive', Buffer.from('hello')],
     ['empty', Buffer.alloc(0)],
     ['truncated', archive(validEntries).subarray(0, 80)],
+    ['missing its checksum', archive(validEntries).subarray(0, -8)],
     [
       'missing the member list',
       archive(validEntries.filter(({ path: p }) => p !== 'recovery.yaml')),

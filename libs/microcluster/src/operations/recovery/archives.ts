@@ -1,8 +1,12 @@
 /** Creates and unpacks a recovery's archives: the operator's backup, and the data that the other members load. */
 import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { open, mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
 import { syncDirectory, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -11,6 +15,7 @@ import { isDatabaseFile } from '../../state/database-directory.js';
 import { decideEntry, isArchived, ARCHIVED_METADATA_FILES } from './archive-entries.js';
 
 const PRIVATE_FILE = 0o600;
+const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 /** A preallocated Raft segment is mostly zeros, so it compresses beyond the default limit of 1,000. gzip's own is 1,032. */
 const READ_OPTIONS = { strict: true, maxDecompressionRatio: 1100 };
 
@@ -101,6 +106,7 @@ export async function unpackDatabase(file: string, directory: string): Promise<v
 
 /** Checks the whole archive before anything is extracted. */
 async function validateEntries(file: string): Promise<void> {
+  await verifyChecksum(file);
   const tar = await loadTar();
   const problems: string[] = [];
   const names = new Set<string>();
@@ -120,6 +126,13 @@ async function validateEntries(file: string): Promise<void> {
   for (const name of ARCHIVED_METADATA_FILES) {
     if (!names.has(name)) throw unreadable(file, `it does not contain ${name}`);
   }
+}
+
+/** `tar` stops at the last entry, and so may never reach gzip's checksum. An archive that a browser has decompressed has none. */
+async function verifyChecksum(file: string): Promise<void> {
+  const magic = await buffer(createReadStream(file, { end: GZIP_MAGIC.length - 1 }));
+  if (!magic.equals(GZIP_MAGIC)) return;
+  await pipeline(createReadStream(file), createGunzip(), new PassThrough().resume());
 }
 
 /**
