@@ -136,7 +136,9 @@ function createProgram(
     .configureOutput({
       writeOut: terminal.out,
       writeErr: terminal.err,
-      outputError: (text, write) => write(visible(text.replace(/^error: /, 'Error: '))),
+      // Omit the list of excess arguments, because one can be a password or a token.
+      outputError: (text, write) =>
+        write(visible(text.replace(/^error: /, 'Error: ').replace(/(?<=but got \d+): .*\./s, '.'))),
     })
     .exitOverride();
   return groupOf(program);

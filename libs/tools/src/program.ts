@@ -8,9 +8,10 @@ export function createProgram(): Command {
   const program = new Command('microcluster')
     .description('Develop and package the application in the current folder.')
     .version(version)
-    // Hide URLs, because the message repeats a mistyped option with its value, which can contain a password.
+    // Hide URLs, because the message repeats excess arguments and a mistyped option's value, which can contain a password.
     .configureOutput({
-      outputError: (text, write) => write(text.replace(/:\/\/.*(?=')/, '://...')),
+      outputError: (text, write) =>
+        write(text.replace(/(?<=but got \d+): .*\./s, '.').replace(/:\/\/.*(?=')/, '://...')),
     })
     .showHelpAfterError('Run with --help for usage.');
 

@@ -262,6 +262,7 @@ describe.skipIf(!SERVERS_ARE_INSTALLED)('microcluster data', () => {
       ['authentication failed', 'import', '--from', url.replace('@', 'x@')],
       ['Percent-encode', 'import', '--from', url.replace(password, `1/${password}`)],
       ['--to needs a URL', 'export', '--to', url.replace('postgres', 'mysql')],
+      ['too many arguments', 'import', '--from', url, url],
       ['unknown option', 'import', '--from', url, `--to=${url}`],
       ['Cannot exclude nothing', 'import', '--from', url, '--exclude', 'nothing'],
       ['control.socket', 'import', '--from', url, '--state-dir', app.path('tmp')],

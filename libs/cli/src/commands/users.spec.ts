@@ -52,6 +52,7 @@ it('prints a generated password, and changes only what it is asked to', async ()
 it.each([
   [ADD, {}, 'Cannot prompt for the password without a terminal'],
   [ADD, { answers: [PASSWORD, 'other'] }, 'The passwords differ'],
+  [`${ADD} secret`, {}, 'too many arguments'],
   [`${ADD} --password secret`, {}, "unknown option '--password'"],
   [`${ADD} --password-file secret`, {}, 'Cannot read the file of --password-file'],
   [`${ADD} --password-file FILE --generate-password`, {}, 'cannot be used with'],
