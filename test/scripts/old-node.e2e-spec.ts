@@ -1,4 +1,4 @@
-/** The scripts on the Node that Debian 12 and Ubuntu 24.04 install, in a clone that has no packages yet. */
+/** The scripts and the programs on an old Node. Debian 12 and Ubuntu 24.04 install Node 18. */
 import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -28,4 +28,19 @@ it('every script says which Node it needs, and prints nothing else', async () =>
       expect.stringMatching(`^${name}: Error: Node 18\\S+ is too old\\. Install Node 26`),
     ),
   );
+});
+
+it.each([
+  ['a daemon', 'dist/microd/main.js', '--state-dir'],
+  ['microcluster deb', 'libs/tools/dist/main.js', 'deb', '--out'],
+])('%s says which Node it needs', async (_, ...args) => {
+  const onNode = ['scripts/on-node.mjs', '24', 'node', ...args, await temporaryFolder()];
+
+  const { code, output } = await run(process.execPath, onNode, {
+    cwd: REPOSITORY,
+    timeoutMs: 300_000,
+  });
+
+  expect(output).toMatch(/Node\.js 24\S+ is too old\. Install Node\.js 26\.8/);
+  expect(code).toBe(1);
 });
