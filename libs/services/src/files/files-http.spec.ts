@@ -91,6 +91,7 @@ it('serves a file with an ETag and ranges', async () => {
     [{ range: 'bytes=-3' }, 206, '789', 'bytes 7-9/10'],
     [{ range: 'bytes=-99' }, 206, '0123456789', 'bytes 0-9/10'],
     [{ range: 'bytes=10-' }, 416, '', 'bytes */10'],
+    [{ range: 'bytes=5-2' }, 416, '', 'bytes */10'],
     [{ range: 'bytes=2-4', 'if-range': '"old"' }, 200, '0123456789', null],
     [{ range: 'bytes=0-1,4-5' }, 200, '0123456789', null],
     [{ range: 'lines=1-2' }, 200, '0123456789', null],

@@ -8,9 +8,6 @@ import type { FileStore } from './file-store.js';
 import type { FileInfo } from './file-table.js';
 import { checkPreconditions, etagOf } from './preconditions.js';
 
-/** The code of `range-parser` for a valid range that lies outside the file. */
-const UNSATISFIABLE = 2;
-
 export interface ServeFileOptions {
   /** Makes the browser save the file under this name. Default: the browser displays it if it can. */
   readonly downloadAs?: string;
@@ -72,12 +69,15 @@ function planResponse(file: FileInfo, { method, headers }: FastifyRequest): Plan
   const etag = etagOf(file);
   // If-Range needs a strong validator. A date is not one, because a file can change twice in a second.
   const { range, 'if-range': condition = etag } = headers;
-  if (range === undefined || condition !== etag || !/^bytes=\d*-\d*$/.test(range) || size === 0)
+  if (
+    range === undefined ||
+    condition !== etag ||
+    !/^bytes=(\d+-\d*|-\d+)$/.test(range) ||
+    size === 0
+  )
     return { status: 200 };
-  const { code, ranges } = parseRange(size, range);
-  if (code === UNSATISFIABLE) return { status: 416 };
-  const [only] = ranges;
-  return only === undefined ? { status: 200 } : { status: 206, ...only };
+  const [only] = parseRange(size, range).ranges;
+  return only === undefined ? { status: 416 } : { status: 206, ...only };
 }
 
 function withHeaders(
