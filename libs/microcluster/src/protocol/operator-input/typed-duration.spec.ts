@@ -1,4 +1,4 @@
-import { assert as check, nat, property } from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDuration, parseTimeLimit } from './typed-duration.js';
 
@@ -40,9 +40,9 @@ describe('parseDuration', () => {
     expect(() => parseDuration(text)).toThrow(reason);
   });
 
-  it('parses any combination of hours, minutes and seconds', () => {
-    check(
-      property(nat(10_000), nat(59), nat(59), (h, m, s) => {
+  it('parses any combination of hours, minutes and seconds', async () => {
+    await fc.assert(
+      fc.property(fc.nat(10_000), fc.nat(59), fc.nat(59), (h, m, s) => {
         expect(parseDuration(`${h}h${m}m${s}s`)).toBe(BigInt(h * 3600 + m * 60 + s) * 10n ** 9n);
       }),
     );
