@@ -1,13 +1,15 @@
 /**
  * Runs a command on another version of Node from the npm registry: `node scripts/on-node.mjs 22 npm run demo`.
+ * The version `pinned` is the release that the scripts install.
  */
 import './require-node.mjs';
 import { delimiter } from 'node:path';
 import { run } from '../libs/engine/support/run.mjs';
 import { runScript } from './options.mjs';
-import { cachedNode } from './setup/cached-packages.mjs';
+import { cachedNode, NODE_VERSION } from './setup/cached-packages.mjs';
 
-const [version, command, ...args] = process.argv.slice(2);
+const [wanted, command, ...args] = process.argv.slice(2);
+const version = wanted === 'pinned' ? NODE_VERSION : wanted;
 if (version === undefined || !/^\d+(\.\d+)*$/.test(version) || command === undefined) {
   console.error(
     'Error: specify a Node version and a command, for example: on-node.mjs 22 npm run demo',

@@ -346,7 +346,7 @@ export const GROUPS = {
     covers: [MANIFEST, /\/compat\//, 'scripts/on-newest.mjs'],
   },
   node: {
-    about: 'The demo on a machine with Node 20.19, 22 or 24, where it installs Node 26 first',
+    about: 'The demo on Node 26.8, and on 20.19, 22 and 24, where it installs Node 26 first',
     minutes: 1,
     files: [],
     covers: [/^scripts\/(?:demo|node-path|node-version|require-node|setup)\b/],
