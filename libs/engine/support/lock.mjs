@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 300;
 const GIVE_UP_MS = 20 * 60_000;
-/** Node 20 pads a shorter address with NUL bytes and later versions do not, so they would use different locks. */
+/** Node 20, on which `scripts/node-path.mjs` runs, pads a shorter address with NUL bytes, and would use another lock. */
 const ADDRESS_BYTES = 108;
 /** From sys/fcntl.h of macOS. Node does not export it. */
 const O_EXLOCK = 0x20;
