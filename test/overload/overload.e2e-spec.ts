@@ -89,12 +89,16 @@ it('rejects the excess before its handlers run, serves the rest, and says why', 
   const [before, term] = [await counts(), raftTerm(c1.stateDir)];
   const load = offer(cluster.members, 40, 100);
 
-  await expect.poll(overloadFindings, SLOW).toMatchObject([
-    {
-      severity: 'warning',
-      problem: expect.stringMatching(/requests were rejected.*held longest by POST \/orders\/:ms/),
-    },
-  ]);
+  await expect
+    .poll(() => overloadFindings(), SLOW)
+    .toMatchObject([
+      {
+        severity: 'warning',
+        problem: expect.stringMatching(
+          /requests were rejected.*held longest by POST \/orders\/:ms/,
+        ),
+      },
+    ]);
   const exempt = [
     ...['GET', 'HEAD'].map((method) => [method, '/counts']),
     ['OPTIONS', '/orders/0'],
@@ -143,7 +147,7 @@ it('names a route that took the lock before any writer waited, and summarizes th
     Array.from({ length: 30 }, () => send(c1, 'POST', '/hurry', 'patient')),
   );
   await expect
-    .poll(overloadFindings, SLOW)
+    .poll(() => overloadFindings(), SLOW)
     .toMatchObject([{ problem: expect.stringContaining('held longest by POST /orders/:ms') }]);
 
   expect((await holder).status).toBe(201);

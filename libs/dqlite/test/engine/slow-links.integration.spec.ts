@@ -104,7 +104,9 @@ describe('a follower on a slow link', () => {
     const { remote, relay, admin, progress } = await withSnapshot(28);
 
     const promotion = admin.assign(remote.id, 'voter', { deadlineMs: 150_000 });
-    await expect.poll(progress).toMatchObject({ isLoadingSnapshot: true, hasStored: false });
+    await expect
+      .poll(() => progress())
+      .toMatchObject({ isLoadingSnapshot: true, hasStored: false });
     expect((await progress()).missingBytes).toBeGreaterThan(20 * MB);
     await expect.poll(async () => (await progress()).missingBytes, PATIENT).toBeLessThan(20 * MB);
     expect(await progress()).toMatchObject({ isLoadingSnapshot: true });

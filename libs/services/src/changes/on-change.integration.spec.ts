@@ -74,7 +74,7 @@ describe('a run that hangs', () => {
     expect((await wait()).failed).toMatchObject([{ error: 'The run took longer than 200 ms' }]);
     expect(signals).toMatchObject([{ aborted: true }]);
     gate.resolve();
-    await expect.poll(wait).toMatchObject({ failed: [], timedOut: [] });
+    await expect.poll(() => wait()).toMatchObject({ failed: [], timedOut: [] });
   });
 
   it('is reported after a minute without timeoutMs, and ends the readiness', async () => {
@@ -162,6 +162,6 @@ it('tells a request which members have applied its change, have failed, are slow
   await cluster.kill(3);
   expect(await insertAndWait()).toEqual({ ...NONE, applied: ['n1', 'n2'], offline: ['n3'] });
   await cluster.start(3);
-  await expect.poll(insertAndWait).toEqual({ ...NONE, applied: ['n1', 'n2', 'n3'] });
+  await expect.poll(() => insertAndWait()).toEqual({ ...NONE, applied: ['n1', 'n2', 'n3'] });
   expect(await of(cluster.member(3)).findings()).toEqual([]);
 }, 120_000);
