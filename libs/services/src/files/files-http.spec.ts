@@ -14,6 +14,8 @@ const PAST = 'Sun, 06 Nov 1994 08:49:37 GMT';
 const FUTURE = 'Fri, 01 Jan 2100 00:00:00 GMT';
 const PARSED_TYPES = ['text/plain', 'application/json', 'application/x-www-form-urlencoded'];
 
+const afterDownload = vi.fn();
+
 @Controller('files')
 class FilesController {
   constructor(private readonly files: FileStore) {}
@@ -40,6 +42,13 @@ class FilesController {
   @Get(':key')
   download(@Param('key') key: string, @Res() reply) {
     return serveFile(this.files, key, reply, { downloadAs: 'é "x"\n.html' });
+  }
+
+  @Get(':key/disconnected')
+  async downloadWithoutClient(@Param('key') key: string, @Res() reply) {
+    reply.raw.destroy();
+    await serveFile(this.files, key, reply);
+    afterDownload();
   }
 }
 
@@ -243,4 +252,12 @@ it('evaluates the conditions again if the file is replaced during a request', as
     return files.get(key);
   });
   expect((await request('a', { headers: { 'if-match': etag } })).status).toBe(412);
+});
+
+it('resolves serveFile() if the connection closes before the file is sent', async () => {
+  const { request } = await serve();
+
+  await expect(request('a/disconnected')).rejects.toThrow('fetch failed');
+
+  await expect.poll(() => afterDownload.mock.calls).toHaveLength(1);
 });

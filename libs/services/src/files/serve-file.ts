@@ -1,5 +1,6 @@
 /** Sends a stored file as an HTTP response, with conditional requests and ranges (RFC 9110). */
 import { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { parse as parseRange } from 'range-parser';
@@ -42,7 +43,8 @@ export async function serveFile(
   for (let info = await files.stat(key); info !== undefined;) {
     const plan = planResponse(info, reply.request);
     if (method === 'HEAD' || plan.status === 304 || plan.status === 416) {
-      await withHeaders(reply, info, plan, options).send(
+      await send(
+        withHeaders(reply, info, plan, options),
         method === 'HEAD' && plan.status < 300 ? Readable.from([]) : undefined,
       );
       return;
@@ -52,13 +54,19 @@ export async function serveFile(
       plan.status === 206 ? { start: plan.start, end: plan.end } : {},
     );
     if (file !== undefined && isDeepStrictEqual(planResponse(file, reply.request), plan)) {
-      await withHeaders(reply, file, plan, options).send(file.stream);
+      await send(withHeaders(reply, file, plan, options), file.stream);
       return;
     }
     // The file was replaced or deleted between the two reads.
     info = file;
   }
   throw new ServiceError('NOT_FOUND', `The file "${key}" does not exist`);
+}
+
+/** Resolves when the response has ended or its connection has closed. In the second case, `await reply` never does. */
+async function send(reply: FastifyReply, body: Readable | undefined): Promise<void> {
+  void reply.send(body);
+  await finished(reply.raw).catch(() => undefined);
 }
 
 function planResponse(file: FileInfo, { method, headers }: FastifyRequest): Plan {
