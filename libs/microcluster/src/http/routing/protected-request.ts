@@ -107,9 +107,14 @@ export class ProtectedRequest {
     try {
       return await handle();
     } finally {
-      this.isInNest = false;
-      if (this.isClosed) this.finishEntry();
+      this.leaveNest();
     }
+  }
+
+  /** Also call it when a stream becomes the response. Nest awaits the reply, which never settles if the stream breaks. */
+  leaveNest(): void {
+    this.isInNest = false;
+    if (this.isClosed) this.finishEntry();
   }
 
   /** Call it after the last guard. Resolves when the entry is on disk, so that no change precedes its entry. */
