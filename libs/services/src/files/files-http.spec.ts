@@ -14,7 +14,7 @@ const PAST = 'Sun, 06 Nov 1994 08:49:37 GMT';
 const FUTURE = 'Fri, 01 Jan 2100 00:00:00 GMT';
 const PARSED_TYPES = ['text/plain', 'application/json', 'application/x-www-form-urlencoded'];
 
-const afterDownload = vi.fn();
+const afterDownload = vi.fn<() => void>();
 
 @Controller('files')
 class FilesController {
