@@ -16,6 +16,11 @@ import { silentLogger } from '../settings/settings.fixture.js';
 import type { DaemonArgs } from './daemon-args.js';
 import { MicroclusterModule } from './microcluster.module.js';
 
+/** `earlierImports` precede `MicroclusterModule`, whereas `imports` follow it. */
+type Metadata = ModuleMetadata & {
+  readonly earlierImports?: NonNullable<ModuleMetadata['imports']>;
+};
+
 /** An uninitialized application. Its state directory is temporary, unless the test passes `stateDir`. */
 export class TestApplication implements AsyncDisposable {
   private constructor(
@@ -27,7 +32,7 @@ export class TestApplication implements AsyncDisposable {
   /** Creates and starts an application. */
   static async start(
     args: Partial<DaemonArgs> = {},
-    metadata: ModuleMetadata = {},
+    metadata: Metadata = {},
     configure?: (app: NestFastifyApplication) => void,
     http?: MicroclusterAdapterOptions,
   ): Promise<TestApplication> {
@@ -45,7 +50,7 @@ export class TestApplication implements AsyncDisposable {
   /** Creates an application. Start it with `app.init()`. */
   static async create(
     args: Partial<DaemonArgs> = {},
-    metadata: ModuleMetadata = {},
+    { earlierImports = [], ...metadata }: Metadata = {},
     http?: MicroclusterAdapterOptions,
   ): Promise<TestApplication> {
     const isTemporary = args.stateDir === undefined;
@@ -53,6 +58,7 @@ export class TestApplication implements AsyncDisposable {
     @Module({
       ...metadata,
       imports: [
+        ...earlierImports,
         MicroclusterModule.forRoot({
           stateDir: directory,
           version: '1.2.3',

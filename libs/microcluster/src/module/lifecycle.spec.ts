@@ -6,6 +6,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { Controller, Get, Inject, Injectable, Optional } from '@nestjs/common';
+import { ModuleRef } from '@nestjs/core';
 import { Gauge } from 'prom-client';
 import { DataSource } from 'typeorm';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -47,6 +48,30 @@ class Counter {
     happened.push(`${who} ${await count.catch(({ code }) => code)}`);
   }
 }
+
+it('keeps the database open for the hooks of a global module that is imported first', async () => {
+  // Without an injected dependency on the cluster, Nest itself would start this module first.
+  @Injectable()
+  class Consumer {
+    constructor(readonly modules: ModuleRef) {}
+    note = (who) => this.modules.get(Counter, { strict: false }).note(who);
+    onApplicationBootstrap = () => this.note('bootstrap');
+    onApplicationShutdown = () => this.note('shutdown');
+  }
+  const earlierImports = [{ module: class QueueModule {}, global: true, providers: [Consumer] }];
+  {
+    await using first = await start();
+    await first.bootstrap();
+  }
+
+  const { app } = await TestApplication.start(
+    { ...SHOP, stateDir },
+    { ...shopOf(Counter), earlierImports },
+  );
+  await app.close();
+
+  expect(happened).toEqual(['bootstrap 0', 'shutdown 0']);
+});
 
 it('starts a provider with an unresolved optional dependency after a hook that waits', async () => {
   @Injectable()

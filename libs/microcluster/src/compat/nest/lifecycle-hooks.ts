@@ -33,12 +33,20 @@ export interface HookSelection {
 /**
  * Makes Nest run the startup hooks of `target` before those of every other module, and its shutdown hooks last.
  *
- * Nest orders modules by their distance from the root. Global modules tie at `Number.MAX_VALUE`, so the order of imports
- * would otherwise decide whether a queue consumer stops before the database closes.
+ * Nest orders modules by their `hooksPriority`, which early releases of version 12 lack, and then by their distance
+ * from the root. Among global modules, the order of imports would otherwise decide whether a queue consumer stops
+ * before the database closes.
  */
 export function startFirstAndStopLast(modules: ModulesContainer, target: Type): void {
   for (const module of modules.values()) {
-    if (module.metatype === target) module.distance = Infinity;
+    if (module.metatype !== target) continue;
+    module.distance = Infinity;
+    // Ignore the priority that Nest assigns just before the first hook.
+    Object.defineProperty(module, 'hooksPriority', {
+      configurable: true,
+      get: () => Infinity,
+      set() {},
+    });
   }
 }
 
