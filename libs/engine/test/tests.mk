@@ -19,6 +19,8 @@ objects = $(sort $(patsubst %.c,%.o,$1))
 
 # It calls an inline function that has no external definition.
 src/fsm.o: override CFLAGS += -O1
+# It uses ATOMIC_VAR_INIT, which C23 has removed.
+test/lib/munit.o: override CFLAGS += -std=c11
 # Its getaddrinfo() must replace the one that libuv calls.
 test/raft/lib/addrinfo.o: override CFLAGS += -fvisibility=default
 
