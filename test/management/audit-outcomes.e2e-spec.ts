@@ -448,4 +448,39 @@ describe('a change', () => {
     await expect.poll(() => client.member.logs(10)).toMatch(/'audit', .*'unknown' }$/);
     expect(await outcomes()).toEqual(['unknown']);
   });
+
+  it('fails, and its response breaks, if it throws after the first bytes', async () => {
+    const { post, outcomes } = await newActor();
+    const { promise: isReceived, resolve } = Promise.withResolvers<void>();
+    const guard = (context) => {
+      scenario.handler = async () => {
+        context.switchToHttp().getResponse().raw.write('part');
+        await isReceived;
+        throw new Error('The storage does not respond');
+      };
+      return true;
+    };
+    scenario = { guard };
+    const response = await post(layout);
+
+    resolve();
+
+    await expect(response.text()).rejects.toThrow('terminated');
+    await expect.poll(outcomes).toEqual(['failed: HTTP 500']);
+  });
+
+  it('is finished if the client disconnects before the first chunk of a generator', async () => {
+    const { post } = await newActor();
+    const leaving = new AbortController();
+    scenario = {
+      async *handler() {
+        leaving.abort();
+        yield await never();
+      },
+    };
+
+    await expect(post(layout, { signal: leaving.signal })).rejects.toThrow('aborted');
+
+    await expect.poll(() => client.member.logs(10)).toMatch(/'audit', .*'unknown' }$/);
+  });
 });

@@ -8,7 +8,7 @@ import {
   type HttpServer,
 } from '@nestjs/common';
 import { BaseExceptionFilter } from '@nestjs/core';
-import type { FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { stackOf, errorMessage } from '../../errors/causes.js';
 import { describeUncaught, type UncaughtErrorReport } from '../../errors/uncaught-error.js';
 import { LogSummaries } from '../../logging/log-summaries.js';
@@ -65,9 +65,16 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     const what = `${adapter.getRequestMethod?.(request)} ${path}`;
     if (known === undefined || known.status === 500) logDefect(what, exception);
     else if (known.text !== body.message) logHiddenDetails(what, known, adapter);
-    if (adapter.isHeadersSent(response)) adapter.end(response);
+    if (adapter.isHeadersSent(response)) abortResponse(host);
     else adapter.reply(response, body, body.statusCode);
   }
+}
+
+/** Closes the connection of an unfinished response, so that the client cannot take it for a complete one. */
+function abortResponse(host: ArgumentsHost): void {
+  const response: FastifyReply | ServerResponse = host.switchToHttp().getResponse();
+  const raw = 'raw' in response ? response.raw : response;
+  if (!raw.writableEnded) raw.destroy();
 }
 
 /** Whether Nest's `BaseExceptionFilter` should handle the error, without the framework's additions. */

@@ -87,12 +87,9 @@ function observeResponse(route: RouteOptions, { proxyTarget }: Protection): void
     const handle = (): unknown => handler.call(this, request, reply);
     return protectedRequestOf(request)?.runInNest(handle) ?? handle();
   };
+  if (!proxyTarget) return;
   route.onSend = [route.onSend ?? []].flat().concat((request, _reply, payload, done) => {
-    const current = protectedRequestOf(request);
-    if (proxyTarget) current?.reportHandler();
-    const isStream =
-      typeof payload === 'object' && payload !== null && !ArrayBuffer.isView(payload);
-    if (isStream) current?.leaveNest();
+    protectedRequestOf(request)?.reportHandler();
     done(null, payload);
   });
 }

@@ -5,6 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { setImmediate } from '@microcluster/dqlite/internal/timers';
 import type { FastifyReply } from 'fastify';
+import { settleOnClose } from '../../compat/fastify/settle-reply.js';
 import { describeError } from '../../errors/error-mapping.js';
 import { ERROR_CODE_HEADER, ERROR_REASON_HEADER } from '../../protocol/raw-response.js';
 import { clientIpIn } from '../../protocol/trusted-proxies.js';
@@ -107,14 +108,9 @@ export class ProtectedRequest {
     try {
       return await handle();
     } finally {
-      this.leaveNest();
+      this.isInNest = false;
+      if (this.isClosed) this.finishEntry();
     }
-  }
-
-  /** Also call it when a stream becomes the response. Nest awaits the reply, which never settles if the stream breaks. */
-  leaveNest(): void {
-    this.isInNest = false;
-    if (this.isClosed) this.finishEntry();
   }
 
   /** Call it after the last guard. Resolves when the entry is on disk, so that no change precedes its entry. */
@@ -164,6 +160,7 @@ export class ProtectedRequest {
     const target = forwards ? targetIn(requestTarget(request.raw).query) : '';
     this.hasEntry = this.access.open(target === '' ? undefined : { detail: `on member ${target}` });
     if (!this.hasEntry) return;
+    settleOnClose(this.reply);
     this.access.onClose = () => {
       this.isClosed = true;
       // A handler that waits for its own response ends just after the response.
