@@ -108,9 +108,11 @@ it("sends no key to a holder of the old cluster key at an offline member's addre
 
   expect(out).toContain('except on c3');
   expect(err).toContain('did not prove');
-  // After the overlap, it gets no heartbeats and no database connections either.
+  // After the overlap, it gets no heartbeats and no database connections either. Members ask any peer for evidence of a
+  // recovery, and send nothing with that request.
+  const harmless = /^\S*(key-proof|split-evidence $)/;
   await expect
-    .poll(() => requests.length > 20 && requests.slice(-20).every((it) => /^\S*key-proof/.test(it)))
+    .poll(() => requests.length > 20 && requests.slice(-20).every((it) => harmless.test(it)))
     .toBe(true);
   expect(requests.join()).not.toContain('PRIVATE KEY');
 
