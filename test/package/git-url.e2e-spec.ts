@@ -30,17 +30,17 @@ async function cloneInto(sandbox: Sandbox): Promise<string> {
   return clone;
 }
 
-it('an application gets all packages from one git URL, with the engine once it can be built', async () => {
+it('an application gets all packages from one git URL, but only if the engine can be built', async () => {
   await using sandbox = await Sandbox.empty();
   const clone = await cloneInto(sandbox);
   const { code, output } = await sandbox.run(`
     mkdir application && cd application
     npm init --yes > /dev/null && npm pkg set type=module
     echo allow-git=root > .npmrc
-    XDG_CACHE_HOME="$PWD/../empty" MICROCLUSTER_ENGINE_SOURCE="$PWD/missing.tar.gz" \\
-      npm install --prefer-offline "git+file://${clone}"
+    if XDG_CACHE_HOME="$PWD/../empty" MICROCLUSTER_ENGINE_SOURCE="$PWD/missing.tar.gz" \\
+      npm install --loglevel=error --prefer-offline "git+file://${clone}"; then exit 1; fi
+    npm install --prefer-offline "git+file://${clone}"
     ${USE_PACKAGES}
-    test ! -e node_modules/@microcluster/dqlite/dist/pinned-engine
     rm -r node_modules
     npm ci --prefer-offline
     ${USE_PACKAGES}
@@ -54,6 +54,7 @@ it('an application gets all packages from one git URL, with the engine once it c
   `);
 
   expect(code, output).toBe(0);
+  expect(output).toMatch(/Error: .*missing\.tar\.gz/);
   expect(output.split(PACKAGES_WORK)).toHaveLength(4);
   expect(output).toContain(ENGINE_WORKS);
 }, 1_800_000);
