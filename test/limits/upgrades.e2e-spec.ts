@@ -77,7 +77,9 @@ describe.runIf(canLimitMemory)('a migration that needs too much memory', () => {
     { timeout: 900_000 },
     async (version) => {
       const release = version === 'this' ? undefined : await previousRelease();
-      const { first, second, limits } = await clusterWith(60, { memory: 512 }, release);
+      // The only voter sets the limit. The stand-by needs room for the copy of its dry run.
+      const sizes = [{ memory: 512 }, { memory: 640 }];
+      const { first, second, limits } = await clusterWith(60, sizes, release);
       const needs =
         /Failed to apply update 2: .*needs 2[67]\d MiB of memory on each member, and they have 256/;
 
