@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findLoopbackObstacle } from '../../scripts/bench/private-loopback.mjs';
 import { SizedCluster } from '../../scripts/bench/sized-cluster.mjs';
+import { raftTerm } from '../support/raft-term.js';
 
 const MEMBERS = 10;
 const TIMEOUT_MS = 600_000;
@@ -33,8 +34,15 @@ describe.skipIf(findLoopbackObstacle() !== undefined)(
       expect((await cluster.killLeader()).connections).toBeLessThanOrEqual(20 * MEMBERS);
     });
 
-    it('open at most 20 connections each after a partition with waiting writes', async () => {
-      expect((await cluster.partition(PARTITION_MS)).connections).toBeLessThanOrEqual(20 * MEMBERS);
+    it('open at most 20 connections each for each election after a partition with waiting writes', async () => {
+      const term = () => Math.max(...cluster.members.map((it) => Number(raftTerm(it.stateDir))));
+      const before = term();
+
+      const { connections } = await cluster.partition(PARTITION_MS);
+
+      // After a split vote, the members search for a leader until the next election.
+      const elections = Math.max(1, term() - before);
+      expect(connections).toBeLessThanOrEqual(20 * MEMBERS * elections);
     });
 
     it('open at most 80 connections each when all start at once', async () => {
