@@ -2,6 +2,7 @@
 import { execFile, spawnSync, type ExecFileOptions } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { machine } from 'node:os';
 import { basename, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
@@ -12,6 +13,8 @@ import { ToolError } from '../tool-error.js';
 const TIMEOUT_MS = 30 * 60_000;
 const ELF_MAGIC = Buffer.from('\x7fELF', 'latin1');
 const ARCHITECTURES: Partial<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
+/** Search here first. A newer GCC can put its own libstdc++ on the loader's path, and the customer's machine lacks it. */
+const DEBIAN_LIBRARIES = `/usr/lib/${machine()}-linux-gnu`;
 
 /** Debian's name for the architecture of the running Node, and therefore of the bundle. */
 export function debianArchitecture(): string {
@@ -47,7 +50,7 @@ export async function libraryDependencies(
     // An npm package may have binaries for other platforms too, for which dpkg-shlibdeps fails.
     if (!file.includes('/node_modules/') || findsLibraries(path)) binaries.push(`-e${path}`);
   }
-  const options = ['-O', '--warnings=0', `-x${name}`];
+  const options = ['-O', '--warnings=0', `-x${name}`, `-l${DEBIAN_LIBRARIES}`];
   const output = await run('dpkg-shlibdeps', [...options, ...binaries], { cwd: workspace.root });
   return /^shlibs:Depends=(.+)$/m.exec(output)?.[1]?.split(', ') ?? [];
 }
@@ -78,10 +81,14 @@ export async function buildArchive(
 }
 
 function findsLibraries(binary: string): boolean {
-  const env = { ...process.env, LC_ALL: 'C' };
+  const LD_LIBRARY_PATH = [process.env['LD_LIBRARY_PATH'], DEBIAN_LIBRARIES]
+    .filter(Boolean)
+    .join(':');
+  const env = { ...process.env, LC_ALL: 'C', LD_LIBRARY_PATH };
   const result = spawnSync('ldd', [binary], { encoding: 'utf8', env, timeout: TIMEOUT_MS });
   if (result.error) throw new ToolError(`Cannot run ldd: ${result.error.message}`);
-  const missing = [...result.stdout.matchAll(/(\S+) => not found/g)].map(([, library]) => library);
+  // A library, or a version of its symbols.
+  const missing = (result.stdout + result.stderr).match(/[^\s`]+(?=(?: =>|') not found)/g) ?? [];
   if (missing.length > 0 && !result.stdout.includes('musl')) {
     console.warn(
       `Warning: This machine lacks ${missing.join(', ')}, so the package does not depend on the libraries of ${basename(binary)}. If the application loads that file, install them and build again.`,
