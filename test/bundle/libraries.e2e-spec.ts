@@ -118,7 +118,7 @@ it.runIf(hasDpkg)('the Debian package responds as the project does', async () =>
   const { responses } = await responsesOf(`'${machine.directory}/root/usr/bin/notes'`);
 
   expect(responses).toEqual(expected);
-  expect(output).toMatch(/^adduser, libc6 /m);
+  expect(output).toMatch(/^adduser, libatomic1 .*, libc6 /m);
 });
 
 it('the bundle responds as the project does if its own code must be bundled', async () => {
