@@ -48,11 +48,33 @@ export async function libraryDependencies(
     const path = join(root.root, file);
     if (!(await isElf(path))) continue;
     // An npm package may have binaries for other platforms too, for which dpkg-shlibdeps fails.
-    if (!file.includes('/node_modules/') || findsLibraries(path)) binaries.push(`-e${path}`);
+    if (!file.includes('/node_modules/') || findsLibraries(path)) binaries.push(path);
   }
+  await assertDebianRuntime(binaries);
+  const inputs = binaries.map((path) => `-e${path}`);
   const options = ['-O', '--warnings=0', `-x${name}`, `-l${DEBIAN_LIBRARIES}`];
-  const output = await run('dpkg-shlibdeps', [...options, ...binaries], { cwd: workspace.root });
+  const output = await run('dpkg-shlibdeps', [...options, ...inputs], { cwd: workspace.root });
   return /^shlibs:Depends=(.+)$/m.exec(output)?.[1]?.split(', ') ?? [];
+}
+
+/** dpkg-shlibdeps ignores a version of libstdc++ or libgcc that Debian's package lacks, such as one from a newer GCC. */
+async function assertDebianRuntime(binaries: readonly string[]): Promise<void> {
+  if (binaries.some((path) => basename(path).startsWith('libstdc++.so'))) return;
+  let symbols = '';
+  for (const name of ['libstdc++6', 'libgcc-s1'])
+    symbols += await run('dpkg-query', [
+      '--control-show',
+      `${name}:${debianArchitecture()}`,
+      'symbols',
+    ]);
+  for (const path of binaries) {
+    const needed = (await run('objdump', ['-p', path])).match(/\b(?:GLIBCXX|CXXABI|GCC)_[\d.]+$/gm);
+    const missing = needed?.find((version) => !symbols.includes(`@${version} `));
+    if (missing === undefined) continue;
+    throw new ToolError(
+      `${basename(path)} needs ${missing}, which this distribution's libraries lack. Rebuild it with the distribution's compiler, for example with CC=/usr/bin/gcc and CXX=/usr/bin/g++.`,
+    );
+  }
 }
 
 /** @returns the shell's message, if it cannot parse the script */
@@ -81,10 +103,7 @@ export async function buildArchive(
 }
 
 function findsLibraries(binary: string): boolean {
-  const LD_LIBRARY_PATH = [process.env['LD_LIBRARY_PATH'], DEBIAN_LIBRARIES]
-    .filter(Boolean)
-    .join(':');
-  const env = { ...process.env, LC_ALL: 'C', LD_LIBRARY_PATH };
+  const env = { ...process.env, LC_ALL: 'C' };
   const result = spawnSync('ldd', [binary], { encoding: 'utf8', env, timeout: TIMEOUT_MS });
   if (result.error) throw new ToolError(`Cannot run ldd: ${result.error.message}`);
   // A library, or a version of its symbols.
