@@ -49,3 +49,14 @@ function inheritsUnknownErrorHandler(filter: unknown): filter is BaseExceptionFi
     filter.handleUnknownError === BaseExceptionFilter.prototype.handleUnknownError
   );
 }
+
+/** Ends a response whose headers are sent, as Nest's own filter does. Early releases of version 12 lack that method. */
+export function abortResponse(
+  filter: object,
+  response: unknown,
+  adapter: { end(response: unknown): unknown },
+): void {
+  const abort: unknown = Reflect.get(filter, 'abortResponse');
+  if (typeof abort === 'function') abort.call(filter, response, adapter);
+  else adapter.end(response);
+}

@@ -8,7 +8,8 @@ import {
   type HttpServer,
 } from '@nestjs/common';
 import { BaseExceptionFilter } from '@nestjs/core';
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyRequest } from 'fastify';
+import { abortResponse } from '../../compat/nest/exception-filters.js';
 import { stackOf, errorMessage } from '../../errors/causes.js';
 import { describeUncaught, type UncaughtErrorReport } from '../../errors/uncaught-error.js';
 import { LogSummaries } from '../../logging/log-summaries.js';
@@ -65,16 +66,9 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     const what = `${adapter.getRequestMethod?.(request)} ${path}`;
     if (known === undefined || known.status === 500) logDefect(what, exception);
     else if (known.text !== body.message) logHiddenDetails(what, known, adapter);
-    if (adapter.isHeadersSent(response)) abortResponse(host);
+    if (adapter.isHeadersSent(response)) abortResponse(this, response, adapter);
     else adapter.reply(response, body, body.statusCode);
   }
-}
-
-/** Closes the connection of an unfinished response, so that the client cannot take it for a complete one. */
-function abortResponse(host: ArgumentsHost): void {
-  const response: FastifyReply | ServerResponse = host.switchToHttp().getResponse();
-  const raw = 'raw' in response ? response.raw : response;
-  if (!raw.writableEnded) raw.destroy();
 }
 
 /** Whether Nest's `BaseExceptionFilter` should handle the error, without the framework's additions. */
