@@ -18,7 +18,7 @@ const UNKNOWN = 'The request may or may not have taken effect (OUTCOME_UNKNOWN)'
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
-export interface RequestOptions {
+export interface RequestOptions extends Pick<ClientRequestOptions, 'accept'> {
   readonly body?: unknown;
   readonly query?: Readonly<Record<string, string>>;
   /** Called with the age of the response in seconds, if the daemon returns stale data. */

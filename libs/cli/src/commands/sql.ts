@@ -1,15 +1,19 @@
 /** `microctl sql`: runs statements on the cluster's database, or prints it as SQL. */
+import { StringDecoder } from 'node:string_decoder';
 import {
   rawFields,
+  SQL_DUMP_TYPE,
+  SQL_RESULTS_TYPE,
   sqlBatchSchema,
   sqlDumpSchema,
-  type SqlResult,
+  sqlStreamLineSchema,
 } from '@microcluster/nest/internal/protocol';
 import { quoted } from '@microcluster/nest/operator-input';
-import { parseResponse, withDaemon } from '../connection.js';
+import { parseResponse, withDaemon, type Connection } from '../connection.js';
 import { unescaped } from '../output/escaping-terminal.js';
-import { sqlTable } from '../output/table.js';
+import { ResultPrinter } from '../output/sql-results.js';
 import type { Settings } from '../settings.js';
+import type { Terminal } from '../terminal.js';
 import { readSqlInput } from './sql-input.js';
 
 const dump = rawFields(sqlDumpSchema, ['text']);
@@ -18,6 +22,8 @@ const PATH = '/core/internal/sql';
 /** These match a dump's unused join tokens and its member table. */
 const DUMPED_TOKEN = /^INSERT INTO "?core_token_records"? /m;
 const DUMPED_MEMBERS = /^CREATE TABLE (?:IF NOT EXISTS )?"?core_cluster_members"? /m;
+/** A match of `DUMPED_TOKEN` is shorter, and can begin in the previous chunk of the dump. */
+const TOKEN_MATCH_LENGTH = 64;
 const HAS_TOKENS =
   'Warning: the dump contains join tokens, and anyone who reads it can use them until they expire; keep it private, or share a backup instead, which contains none\n';
 const WHOLE_CLUSTER =
@@ -52,28 +58,77 @@ async function runInOneRequest(
   text: string,
   transaction: boolean,
 ): Promise<void> {
-  const { out, err } = settings.terminal;
   if (DUMPED_MEMBERS.test(text)) throw new Error(WHOLE_CLUSTER);
   const statements = /^\s*\./.test(text) ? dotCommand(text) : text;
-  await withDaemon(settings, async (daemon) => {
-    if (statements === '.dump' || statements === '.schema') {
-      const schema = statements === '.schema' ? '1' : '0';
-      const response = await daemon.request('GET', PATH, { query: { schema } });
-      const dumped = parseResponse(dump, 'the request for a dump', response).text;
-      unescaped(settings.terminal).out(dumped);
-      if (DUMPED_TOKEN.test(dumped)) err(HAS_TOKENS);
-      return;
-    }
-    const response = await daemon.request('POST', PATH, {
-      body: { query: statements },
-      query: transaction ? { transaction: '1' } : {},
-    });
-    const results = parseResponse(sqlBatchSchema, 'the query', response).Results ?? [];
-    results.forEach((one, index) => {
-      const text = describeResult(one);
-      out(results.length > 1 ? `=> Query ${index}:\n\n${text}\n` : text);
-    });
+  await withDaemon(settings, (daemon) =>
+    statements === '.dump' || statements === '.schema'
+      ? printDump(daemon, settings.terminal, statements === '.schema')
+      : printResults(daemon, settings.terminal, statements, transaction),
+  );
+}
+
+/** Go members and earlier releases ignore `Accept`, and respond with an envelope. */
+async function printDump(
+  daemon: Connection,
+  terminal: Terminal,
+  schemaOnly: boolean,
+): Promise<void> {
+  let hasTokens = false;
+  let tail = '';
+  const print = (text: string): void => {
+    unescaped(terminal).out(text);
+    hasTokens ||= DUMPED_TOKEN.test(tail + text);
+    tail = (tail + text).slice(-TOKEN_MATCH_LENGTH);
+  };
+  const response = await daemon.request('GET', PATH, {
+    query: { schema: schemaOnly ? '1' : '0' },
+    accept: {
+      type: SQL_DUMP_TYPE,
+      async read(body) {
+        for await (const text of textOf(body)) print(text);
+      },
+    },
   });
+  if (response !== undefined) print(parseResponse(dump, 'the request for a dump', response).text);
+  if (hasTokens) terminal.err(HAS_TOKENS);
+}
+
+async function printResults(
+  daemon: Connection,
+  { out }: Terminal,
+  query: string,
+  transaction: boolean,
+): Promise<void> {
+  const printer = new ResultPrinter(out);
+  const response = await daemon.request('POST', PATH, {
+    body: { query },
+    query: transaction ? { transaction: '1' } : {},
+    accept: {
+      type: SQL_RESULTS_TYPE,
+      async read(body) {
+        for await (const line of linesOf(textOf(body))) {
+          printer.print(parseResponse(sqlStreamLineSchema, 'the query', JSON.parse(line)));
+        }
+      },
+    },
+  });
+  if (response !== undefined)
+    printer.printBatch(parseResponse(sqlBatchSchema, 'the query', response));
+}
+
+async function* textOf(body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new StringDecoder();
+  for await (const chunk of body) yield decoder.write(chunk);
+}
+
+async function* linesOf(parts: AsyncIterable<string>): AsyncGenerator<string> {
+  let begun = '';
+  for await (const part of parts) {
+    const lines = part.split('\n');
+    lines[0] = begun + lines[0];
+    begun = lines.pop() ?? '';
+    yield* lines;
+  }
 }
 
 /** @throws Error for a dot command that only the SQLite shell supports */
@@ -81,17 +136,4 @@ function dotCommand(text: string): string {
   const command = text.trim();
   if (command === '.dump' || command === '.schema') return command;
   throw new Error(`Unsupported dot command ${quoted(command)}; use .dump or .schema`);
-}
-
-function describeResult(one: SqlResult): string {
-  if (one.type !== 'select') return `Rows affected: ${one.rows_affected}\n`;
-  return sqlTable(
-    one.columns ?? [],
-    (one.rows ?? []).map((row) => row.map(cell)),
-  );
-}
-
-function cell(value: unknown): string {
-  if (value === null || value === undefined) return 'NULL';
-  return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }

@@ -92,8 +92,8 @@ export function defineImport(program: Command, { lazy }: Definitions): void {
   leaf(program, 'import <file>', 'Copy a SQLite database into the cluster', '0')
     .option('--replace', 'delete the existing rows of the imported tables')
     .option(
-      '--exclude <table>',
-      'skip a table or view; can be repeated',
+      '--exclude <name>',
+      'skip a table, view, index or trigger; can be repeated',
       (name, names: string[] = []) => [...names, name],
     )
     .addHelpText(

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { compactTable, csv, gridTable, sqlTable } from './table.js';
+import { compactTable, csv, gridTable, SqlTable } from './table.js';
 
 const HEADER = ['NAME', 'ADDRESS'];
 const ROWS = [
@@ -34,7 +34,23 @@ describe('gridTable', () => {
   });
 });
 
-describe('sqlTable', () => {
+function sqlTable(header: string[], rows: string[][]): string {
+  let text = '';
+  const table = new SqlTable(header, (part) => (text += part));
+  for (const row of rows) table.add(row);
+  table.end();
+  return text;
+}
+
+describe('SqlTable', () => {
+  it('prints every row of a large result under one header, and does not pad them all to a huge value', () => {
+    const rows = Array.from({ length: 2000 }, (_, at) => [at === 1000 ? 'x'.repeat(3e6) : `${at}`]);
+    const text = sqlTable(['a'], rows);
+    const cells = text.split('\n').filter((line) => line.startsWith('|'));
+    expect(cells.map((line) => line.slice(1, -1).trim())).toEqual(['a', ...rows.flat()]);
+    expect(text.length).toBeLessThan(4e6);
+  });
+
   it('draws no line between rows and leaves headers as they are', () => {
     expect(
       sqlTable(

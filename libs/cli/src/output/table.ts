@@ -6,12 +6,50 @@ type Row = readonly string[];
 
 /** An ASCII grid with centered headers and a line between all rows. */
 export function gridTable(header: Row, rows: readonly Row[]): string {
-  return grid(header, rows, true);
+  const grid = gridParts(header, rows);
+  return grid.head + grid.rows.map((row) => row + grid.rule).join('');
 }
 
-/** An ASCII grid as SQL shells print it, with no lines between the data rows. */
-export function sqlTable(header: Row, rows: readonly Row[]): string {
-  return grid(header, rows, false);
+/** The approximate number of characters that are aligned together. */
+const PAGE_LENGTH = 2 ** 21;
+/** Limits the rows of a page if their cells are short. */
+const CELL_OVERHEAD = 16;
+
+/**
+ * An ASCII grid as SQL shells print it, with no lines between the data rows. A large one is printed in pages, so that
+ * it needs little memory, and the widths of its columns can change from page to page.
+ */
+export class SqlTable {
+  private page: Row[] = [];
+  /** The length of the longest cell in each column of the page. */
+  private lengths: number[] = [];
+  private isFirstPage = true;
+
+  constructor(
+    private readonly header: Row,
+    private readonly out: (text: string) => void,
+  ) {}
+
+  add(row: Row): void {
+    const lengths = row.map((cell, at) => Math.max(cell.length, this.lengths[at] ?? 0));
+    const lineLength = lengths.reduce((sum, length) => sum + length + CELL_OVERHEAD, 0);
+    const isFull = this.page.length > 0 && lineLength * this.page.length > PAGE_LENGTH;
+    if (isFull) this.print(false);
+    this.lengths = isFull ? row.map(({ length }) => length) : lengths;
+    this.page.push(row);
+  }
+
+  end(): void {
+    this.print(true);
+  }
+
+  private print(isLastPage: boolean): void {
+    const { head, rows, rule } = gridParts(this.header, this.page);
+    if (this.isFirstPage) this.out(head);
+    this.out(rows.join('') + (isLastPage && rows.length > 0 ? rule : ''));
+    this.isFirstPage = false;
+    this.page = [];
+  }
 }
 
 /** Columns without borders, for `awk` and narrow terminals. */
@@ -31,7 +69,10 @@ export function csv(rows: readonly Row[]): string {
   return rows.map((row) => `${row.map(csvCell).join(',')}\n`).join('');
 }
 
-function grid(header: Row, rows: readonly Row[], lineBetweenRows: boolean): string {
+function gridParts(
+  header: Row,
+  rows: readonly Row[],
+): { head: string; rows: string[]; rule: string } {
   const title = header.map(visible);
   const body = rows.map((row) => row.map((cell) => cell.split('\n').map(visible)));
   const widths = columnWidths([title, ...body.flatMap((row) => linesOf(row))]);
@@ -44,13 +85,7 @@ function grid(header: Row, rows: readonly Row[], lineBetweenRows: boolean): stri
       .map((cells) => line(cells, padEnd))
       .join(''),
   );
-  return (
-    rule +
-    line(title, center) +
-    rule +
-    printed.join(lineBetweenRows ? rule : '') +
-    (printed.length > 0 ? rule : '')
-  );
+  return { head: rule + line(title, center) + rule, rows: printed, rule };
 }
 
 /** Splits a row with multi-line cells into single-line rows. */

@@ -38,6 +38,14 @@ export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Called with the response headers, with lowercase names, before the body is read. */
   readonly onHeaders?: (headers: RawReply['headers']) => void;
+  /**
+   * Asks for a media type in `Accept`, and reads a successful response of that type as it arrives. The timeout then ends
+   * with the headers, and the request resolves with `undefined`. Any other response is handled as usual.
+   */
+  readonly accept?: {
+    readonly type: string;
+    read(body: AsyncIterable<Uint8Array>): Promise<void>;
+  };
 }
 
 /** One request. */
@@ -59,6 +67,8 @@ export interface RawReply {
 
 export interface BufferedReply extends Omit<RawReply, 'body'> {
   readonly text: string;
+  /** Whether the option `accept` has consumed the body. */
+  readonly isConsumed?: boolean;
 }
 
 /**
@@ -71,8 +81,14 @@ export async function perform(
   exchange: Exchange,
   keepAlive?: KeepAliveConnection,
 ): Promise<BufferedReply> {
-  const { reply, describe, end } = await open(endpoint, exchange, keepAlive);
+  const { reply, describe, clearDeadline, end } = await open(endpoint, exchange, keepAlive);
   const { body, ...head } = reply;
+  const { accept } = exchange;
+  if (accept !== undefined && head.status === 200 && head.headers['content-type'] === accept.type) {
+    clearDeadline();
+    await accept.read(chunksOf(body, describe)).finally(end);
+    return { ...head, text: '', isConsumed: true };
+  }
   try {
     const chunks: Buffer[] = [];
     let size = 0;
@@ -89,6 +105,17 @@ export async function perform(
     throw describe(error);
   } finally {
     end();
+  }
+}
+
+async function* chunksOf(
+  body: AsyncIterable<Uint8Array>,
+  describe: OpenExchange['describe'],
+): AsyncGenerator<Uint8Array> {
+  try {
+    yield* body;
+  } catch (error) {
+    throw describe(error);
   }
 }
 
@@ -224,7 +251,7 @@ function bodyOf(
   const sent: Record<string, string> = {
     ...endpoint.headers,
     host: endpoint.host,
-    accept: 'application/json',
+    accept: exchange.accept ? `${exchange.accept.type}, application/json` : 'application/json',
   };
   sent['user-agent'] = userAgentOf(exchange);
   const hookCall = currentHookCall();

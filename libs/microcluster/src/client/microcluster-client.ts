@@ -130,7 +130,8 @@ export class MicroclusterClient {
   async #requestEnvelope(method: HttpMethod, path: string, options: BodyOptions): Promise<unknown> {
     const exchange = this.#exchange(method, path, options);
     const url = urlOf(this.#endpoint, exchange);
-    return readEnvelope(await perform(this.#endpoint, exchange, this.#keepAlive), url);
+    const reply = await perform(this.#endpoint, exchange, this.#keepAlive);
+    return reply.isConsumed === true ? undefined : readEnvelope(reply, url);
   }
 
   /**

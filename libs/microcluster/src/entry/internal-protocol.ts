@@ -10,5 +10,6 @@ export * from '../protocol/running-hooks.js';
 export * from '../protocol/schemas.js';
 export * from '../protocol/reset.js';
 export * from '../protocol/setup.js';
+export * from '../protocol/sql-stream.js';
 export * from '../protocol/users.js';
 export * from '../protocol/virtual-address.js';

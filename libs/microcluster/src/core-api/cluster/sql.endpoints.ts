@@ -1,25 +1,37 @@
 /** Runs an operator's SQL (protocol.md, "SQL"). */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { Injectable } from '@nestjs/common';
+import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { rejectClusterTableChanges } from '../../database/tables/cluster-tables.js';
 import { dumpDatabase } from '../../database/copy/sql-dump.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
-import { runSqlBatch } from '../../database/sql/sql-batch.js';
 import { previewSqlBatch } from '../../database/sql/sql-preview.js';
+import {
+  writeSqlBatch,
+  writeSqlStream,
+  type ResultOutput,
+} from '../../database/sql/sql-results.js';
 import { summarizeWrites } from '../../database/sql/sql-summary.js';
 import { UNIX_LISTENER } from '../../http/access/listener-names.js';
 import {
   CoreRoute,
   type CoreRequest,
   type CoreRouteOptions,
+  type RawReply,
 } from '../../http/core-router/core-route.js';
-import { encodeValue, parseValue } from '../../protocol/parse-body.js';
+import { ENVELOPE_CONTENT_TYPE, successEnvelope } from '../../protocol/envelope.js';
+import { stringifyJson } from '../../protocol/json.js';
+import { parseValue } from '../../protocol/parse-body.js';
 import { sqlBatchSchema, sqlDumpSchema, sqlQuerySchema } from '../../protocol/schemas.js';
 import { sqlPreviewSchema } from '../../protocol/sql-preview.js';
+import { SQL_DUMP_TYPE, SQL_RESULTS_TYPE } from '../../protocol/sql-stream.js';
+import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { StateDirectory } from '../../state/state-directory.js';
+import { sqlLimits } from './sql-limits.js';
+import { spooledResponse, type ResponseFormat } from './spooled-response.js';
 
 /** The timeout of one request. */
 const SQL_TIMEOUT_MS = 30_000;
@@ -49,26 +61,44 @@ const BATCH = {
   },
 } satisfies CoreRouteOptions;
 
+/** The success envelope, before and after its metadata. */
+const [OPENING = '', CLOSING = ''] = successEnvelope(null).split('null');
+
+function enveloped(before = '', after = ''): ResponseFormat {
+  return { type: ENVELOPE_CONTENT_TYPE, around: [OPENING + before, after + CLOSING] };
+}
+
+function accepts({ headers }: CoreRequest, type: string): boolean {
+  return headers.accept?.includes(type) === true;
+}
+
 @Injectable()
 export class SqlEndpoints {
   constructor(
     private readonly runtime: MemberRuntime,
     private readonly daemon: Daemon,
+    private readonly state: StateDirectory,
+    @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
   @CoreRoute('GET', '/core/internal/sql', DUMP)
   @CoreRoute('GET', '/core/control/sql', DUMP)
-  async dump({ query, signal }: CoreRequest) {
-    const text = await dumpDatabase(withPriority(this.runtime.opened.sql), {
-      schemaOnly: query.get('schema') === '1',
-      signal: this.withTimeout(signal),
+  async dump(request: CoreRequest): Promise<RawReply> {
+    const { query } = request;
+    const engine = withPriority(this.runtime.opened.sql);
+    const signal = this.withTimeout(request.signal);
+    const isPlain = accepts(request, SQL_DUMP_TYPE);
+    const format = isPlain ? { type: SQL_DUMP_TYPE } : enveloped('{"text":"', '"}');
+    return this.respond(request, format, async (output) => {
+      const text = await dumpDatabase(engine, { schemaOnly: query.get('schema') === '1', signal });
+      await output.write(isPlain ? text : stringifyJson(text).slice(1, -1));
     });
-    return encodeValue(sqlDumpSchema, { text });
   }
 
   @CoreRoute('POST', '/core/internal/sql', BATCH)
   @CoreRoute('POST', '/core/control/sql', BATCH)
-  async batch({ audit, body, query, signal }: CoreRequest) {
+  async batch(request: CoreRequest) {
+    const { audit, body, query, signal } = request;
     const { query: text } = parseValue(sqlQuerySchema, body, 'SQLQuery');
     const readOnly = query.get('read_only') === '1';
     const writes = readOnly ? undefined : summarizeWrites(text);
@@ -79,9 +109,23 @@ export class SqlEndpoints {
       transaction: query.get('transaction') === '1',
       readOnly,
       signal: this.withTimeout(signal),
+      limits: await sqlLimits(),
     };
     if (query.get('preview') === '1') return previewSqlBatch(sql, text, options);
-    return encodeValue(sqlBatchSchema, await runSqlBatch(sql, text, options));
+    const isStream = accepts(request, SQL_RESULTS_TYPE);
+    const write = isStream ? writeSqlStream : writeSqlBatch;
+    return this.respond(request, isStream ? { type: SQL_RESULTS_TYPE } : enveloped(), (output) =>
+      write(sql, text, { ...options, output }),
+    );
+  }
+
+  private respond(
+    { signal }: CoreRequest,
+    format: ResponseFormat,
+    produce: (output: ResultOutput) => Promise<void>,
+  ): Promise<RawReply> {
+    const space = { directory: this.state.path, minimumFreeBytes: this.args.minimumFreeBytes };
+    return spooledResponse(space, format, signal, produce);
   }
 
   private withTimeout(client: AbortSignal): AbortSignal {

@@ -32,6 +32,7 @@ import { Features } from '../../settings/features.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { withScratchDirectory } from '../../state/wipe.js';
+import { sqlLimits } from '../cluster/sql-limits.js';
 
 type RunningImport = z.output<typeof runningImportsSchema>[number];
 
@@ -70,8 +71,9 @@ export class ImportEndpoints {
   })
   async sql(request: CoreRequest): Promise<ImportedSql> {
     const transaction = request.query.get('transaction') === '1';
+    const limits = await sqlLimits();
     return this.withUpload(request, [{ suffix: '', bytes: Infinity }], (file, run) =>
-      importSql(this.runtime.observedSql, file, { ...run, transaction }),
+      importSql(this.runtime.observedSql, file, { ...run, transaction, limits }),
     );
   }
 
@@ -88,7 +90,7 @@ export class ImportEndpoints {
         wal: 'The size in bytes of the write-ahead log, which follows the database file.',
         journal: 'The size in bytes of the rollback journal, which comes last.',
         replace: '`1` deletes the existing rows of the imported tables.',
-        exclude: 'A JSON array of the tables and views to skip.',
+        exclude: 'A JSON array of the tables, views, indexes and triggers to skip.',
         ...DATA_SIZE_DOC,
       },
       reply: importedDatabaseSchema,

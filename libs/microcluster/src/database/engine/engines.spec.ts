@@ -7,7 +7,7 @@ import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { applyGlobalPatch } from '../migrations/apply/global-patch.js';
 import { applyMigrations } from '../migrations/apply/migrations.js';
-import { runSqlBatch } from '../sql/sql-batch.js';
+import { runSqlBatch } from '../sql/sql-batch.fixture.js';
 import { dumpDatabase } from '../copy/sql-dump.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';

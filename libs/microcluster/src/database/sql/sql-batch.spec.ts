@@ -1,7 +1,8 @@
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SqliteEngine } from '@microcluster/dqlite';
-import { runSqlBatch, jsonCell } from './sql-batch.js';
+import { runSqlBatch } from './sql-batch.fixture.js';
+import { jsonCell } from './sql-results.js';
 
 let engine: SqliteEngine;
 beforeEach(async () => {

@@ -1,9 +1,5 @@
-/** Runs the statements of `POST /core/internal/sql` (protocol.md, "SQL"). */
-import { classify } from '@microcluster/dqlite/internal';
-import { errorMessage } from '../../errors/causes.js';
-import { badRequest } from '../../errors/microcluster-error.js';
-import type { SqlBatch, SqlResult } from '../../protocol/schemas.js';
-import { formatTime } from '../../protocol/time.js';
+/** Runs an operator's statements in order on one connection, as the `sqlite3` shell does (protocol.md, "SQL"). */
+import { classify, splitStatements } from '@microcluster/dqlite/internal';
 import {
   withConnection,
   type AnyConnection,
@@ -11,205 +7,197 @@ import {
   type ConnectionSource,
 } from './any-connection.js';
 import { readOnly } from './read-only-connection.js';
-import { splitOperatorSql, type SqlStatement } from './sql-splitter.js';
+import { isCausedByKeys, ScriptKeys } from './script-keys.js';
+import {
+  adaptToCluster,
+  planScript,
+  ScriptState,
+  type Script,
+  type ScriptPlan,
+} from './script-plan.js';
+import { foreignKeysSetBy, stepFailure, stepOf, type ScriptStep } from './script-step.js';
+import { rejectHiddenLines } from './sql-splitter.js';
 
 /** The options of a batch. */
 export interface SqlBatchOptions {
   /** Aborts the batch. Uncommitted statements are rolled back. */
   readonly signal: AbortSignal;
-  /** Runs all statements in one transaction, which they must not end themselves. Default `false`. */
+  /** The timeout of each statement, in milliseconds. Default: the engine's. */
+  readonly deadlineMs?: number;
+  /** Runs all statements in one transaction, which includes their own transactions. Default `false`. */
   readonly transaction?: boolean;
   /** Rejects the first statement that would change anything, with the reason `QUERY_WRITES`. Default `false`. */
   readonly readOnly?: boolean;
+  /** Whether an error says so if earlier statements were committed. Default `true`. */
+  readonly reportsCommits?: boolean;
+}
+
+/** The connection of a batch, as one statement sees it. */
+export interface StepContext {
+  readonly connection: AnyConnection;
+  readonly options: CallOptions & { readonly signal: AbortSignal };
+  readonly inTransaction: boolean;
+}
+
+/** Sends the statements of a batch, and handles their results. */
+export interface BatchHandler {
+  /** Called before the first statement. If it is called again, the earlier statements were rolled back. */
+  start(total: number): void | Promise<void>;
+  /** @param context `undefined` if the batch runs the statement itself, as it does BEGIN. It then has no result. */
+  handle(step: ScriptStep, context: StepContext | undefined): Promise<void>;
+  /** Called when the script will not be read again, before its last statement runs. */
+  onRead?: (() => Promise<void>) | undefined;
+}
+
+/** @throws InvalidValueError as {@link rejectHiddenLines} does */
+export function stepsOf(query: string): ScriptStep[] {
+  rejectHiddenLines(query);
+  return splitStatements(query).map(stepOf);
 }
 
 /**
- * Runs the statements in `query` in order on one connection. Each statement commits separately, unless the query has
- * `BEGIN` and `COMMIT` or `options.transaction` is set. If a statement fails, the open transaction is rolled back, and
- * earlier commits remain.
+ * Runs `script`. Each statement commits separately, unless the script has `BEGIN` and `COMMIT` or `options.transaction`
+ * is set. If a statement fails, the open transaction is rolled back, and earlier commits remain.
  *
- * @returns one result per statement, or `null` if the query has only separators and comments
- * @throws MicroclusterError 400 for an empty query, for SQL that SQLite rejects, and for a query that leaves its
- * transaction open. Other database errors keep their status. The message starts with `Failed to execute query` for a
- * statement that returns rows, and with `Failed to exec query` otherwise.
+ * Exports list their tables in any order, because the shell does not enforce foreign keys by default. If that stops a
+ * script before its first commit, it runs again, and its foreign keys are checked at the commit.
+ *
+ * @throws MicroclusterError 400 for SQL that SQLite rejects, and for a script that leaves its transaction open. Other
+ * database errors keep their status. The message starts with `Failed to execute query` for a statement that returns
+ * rows, and with `Failed to exec query` otherwise.
  */
-export async function runSqlBatch(
+export async function runBatch(
   engine: ConnectionSource,
-  query: string,
+  script: Script,
   options: SqlBatchOptions,
-): Promise<SqlBatch> {
-  if (query === '') throw badRequest('No query provided');
-  const statements = splitOperatorSql(query);
-  if (statements.length === 0) return { Results: null };
-  return withBatch(engine, options, async (batch) => {
-    const results: SqlResult[] = [];
-    for (const [at, statement] of statements.entries()) {
-      results.push(await batch.run(statement, `statement ${at + 1} of ${statements.length}`));
-    }
-    return { Results: results };
-  });
+  handler: BatchHandler,
+): Promise<void> {
+  const { signal } = options;
+  const plan = await planScript(script, options.transaction === true, signal);
+  const attempt = (isLoad: boolean): Promise<boolean> =>
+    withConnection(engine, signal, async (acquired) => {
+      const connection = options.readOnly ? await readOnly(acquired, { signal }) : acquired;
+      const run = new BatchRun(connection, plan, options, isLoad);
+      try {
+        await run.all(script, handler);
+        return true;
+      } catch (error) {
+        if (!isLoad && plan.onlyLoads && run.canRestart && isCausedByKeys(error)) return false;
+        throw error;
+      }
+    });
+  if (!(await attempt(false))) await attempt(true);
 }
 
-/** Starts a batch on a connection from `engine`, and finishes it after `work`. */
-export function withBatch<T>(
-  engine: ConnectionSource,
-  { signal, ...options }: SqlBatchOptions,
-  work: (batch: BatchRun) => Promise<T>,
-): Promise<T> {
-  return withConnection(engine, signal, async (acquired) => {
-    const connection = options.readOnly === true ? await readOnly(acquired, { signal }) : acquired;
-    const batch = new BatchRun(connection, { signal }, options.transaction === true);
-    await batch.start();
-    const result = await work(batch);
-    await batch.finish();
-    return result;
-  });
-}
+const OWN_TRANSACTION = 'microcluster_script';
 
-/** Runs statements one at a time, by the rules of {@link runSqlBatch}. After a failure, release the connection. */
-export class BatchRun {
+/** One attempt to run a script. After a failure, release the connection. */
+class BatchRun {
+  private readonly single: boolean;
+  private readonly callOptions: StepContext['options'];
+  private readonly state: ScriptState;
+  /** Absent in a read-only batch, whose connection rejects every pragma. */
+  private readonly keys: ScriptKeys | undefined;
+  /** The number of the current statement, counted from 1. */
+  private number = 0;
   /** Whether a statement has been committed, so that a failure no longer undoes everything. */
-  hasCommitted = false;
-  private inTransaction = false;
+  private hasCommitted = false;
 
-  /** @param single whether all statements run in one transaction */
   constructor(
     private readonly connection: AnyConnection,
-    private readonly callOptions: CallOptions,
-    private readonly single: boolean,
-  ) {}
-
-  async start(): Promise<void> {
-    if (this.single) await this.connection.begin('immediate', this.callOptions);
+    private readonly plan: ScriptPlan,
+    private readonly options: SqlBatchOptions,
+    private readonly isLoad: boolean,
+  ) {
+    const { signal, deadlineMs } = options;
+    this.single = options.transaction === true;
+    this.callOptions = { signal, ...(deadlineMs !== undefined && { deadlineMs }) };
+    this.state = new ScriptState(this.single);
+    if (!options.readOnly) this.keys = new ScriptKeys(connection, this.callOptions, isLoad);
   }
 
-  /** @param position the statement's position in the batch, for the error message */
-  async run(statement: SqlStatement, position: string): Promise<SqlResult> {
-    const result = await this.runWith(statement, position, (connection) =>
-      connection.run(statement.sql, [], this.callOptions),
-    );
-    if (result === undefined) return NOTHING;
-    const { columns, rows, rowsAffected } = result;
-    if (!statement.returnsRows) return { ...NOTHING, rows_affected: rowsAffected };
-    const cells = rows.map((row) => row.map(jsonCell));
-    return {
-      type: 'select',
-      columns: [...columns],
-      rows: cells.length > 0 ? cells : null,
-      rows_affected: rowsAffected,
+  /** A foreign key that the last statement breaks stays broken, so that is no reason to restart. */
+  get canRestart(): boolean {
+    return this.inTransaction && !this.hasCommitted && this.number < this.plan.total;
+  }
+
+  private get inTransaction(): boolean {
+    return this.single || this.state.inTransaction;
+  }
+
+  async all(script: Script, handler: BatchHandler): Promise<void> {
+    await handler.start(this.plan.total);
+    if (this.single) await this.begin('immediate');
+    for await (const step of script()) {
+      this.number += 1;
+      const isLast = this.number === this.plan.total;
+      if (isLast) await handler.onRead?.();
+      try {
+        await this.one(step, handler);
+      } catch (cause) {
+        throw stepFailure(step, cause, this.positionOf(step));
+      }
+      if (isLast) break;
+    }
+    if (this.single) await this.commit();
+  }
+
+  private async one(given: ScriptStep, handler: BatchHandler): Promise<void> {
+    const { connection, callOptions: options, keys, state } = this;
+    state.advance(given);
+    const isApplied = (await this.control(given)) || (keys && foreignKeysSetBy(given));
+    const step = isApplied ? undefined : adaptToCluster(given, this.plan);
+    if (step === undefined) return handler.handle(given, undefined);
+    const { inTransaction } = this;
+    if (!inTransaction) await keys?.use(state.keys === 'off' ? 'off' : 'on');
+    await keys?.beforeStep(step, state.keys);
+    await handler.handle(step, { connection, options, inTransaction });
+    this.hasCommitted ||= !inTransaction && classify(step.sql).writes;
+  }
+
+  /** Runs the statement if it begins or ends a transaction. @returns whether it does */
+  private async control({ control, opening }: ScriptStep): Promise<boolean> {
+    if (control === undefined || control === 'savepoint') return false;
+    if (this.single) {
+      // Use a savepoint only if necessary, because SQLite copies every page that changes after it.
+      if (this.plan.hasRollback) await this.controlNested(control);
+    } else if (control === 'begin') {
+      await this.begin(opening[1] === 'DEFERRED' ? 'deferred' : 'immediate');
+    } else if (control === 'commit') await this.commit();
+    else await this.connection.rollback(this.callOptions);
+    return true;
+  }
+
+  private async controlNested(control: 'begin' | 'commit' | 'rollback'): Promise<void> {
+    const verbs = {
+      begin: ['SAVEPOINT'],
+      commit: ['RELEASE'],
+      rollback: ['ROLLBACK TO', 'RELEASE'],
     };
-  }
-
-  /**
-   * Like {@link run}, but `execute` sends the statement.
-   *
-   * @returns `undefined` for a statement that begins or ends a transaction, for which `execute` is not called
-   */
-  async runWith<T>(
-    statement: SqlStatement,
-    position: string,
-    execute: (connection: AnyConnection) => Promise<T>,
-  ): Promise<T | undefined> {
-    try {
-      if (await this.control(statement)) return undefined;
-      const result = await execute(this.connection);
-      this.hasCommitted ||= !this.single && !this.inTransaction && classify(statement.sql).writes;
-      return result;
-    } catch (cause) {
-      throw failed(statement, cause, position);
+    for (const verb of verbs[control]) {
+      await this.connection.run(`${verb} ${OWN_TRANSACTION}`, [], this.callOptions);
     }
   }
 
-  async finish(): Promise<void> {
-    if (this.single) await this.connection.commit(this.callOptions);
-    else if (this.inTransaction) {
-      throw badRequest(
-        'The query leaves its transaction open, so it was rolled back; end it with COMMIT',
-      );
-    }
+  private async begin(mode: 'immediate' | 'deferred'): Promise<void> {
+    await this.keys?.use(this.isLoad ? 'checked' : (this.plan.keyModes.get(this.number) ?? 'on'));
+    await this.connection.begin(mode, this.callOptions);
+    await this.keys?.afterBegin();
   }
 
-  /** Runs the statement if it begins or ends a transaction. @returns whether it did */
-  private async control(statement: SqlStatement): Promise<boolean> {
-    const { callOptions, connection } = this;
-    switch (controlOf(statement)) {
-      case 'begin':
-        if (this.single || this.inTransaction) {
-          throw badRequest('cannot start a transaction within a transaction');
-        }
-        await connection.begin(
-          statement.opening[1] === 'DEFERRED' ? 'deferred' : 'immediate',
-          callOptions,
-        );
-        this.inTransaction = true;
-        return true;
-      case 'commit':
-        this.requireTransaction('commit');
-        await connection.commit(callOptions);
-        this.hasCommitted = true;
-        this.inTransaction = false;
-        return true;
-      case 'rollback':
-        this.requireTransaction('rollback');
-        await connection.rollback(callOptions);
-        this.inTransaction = false;
-        return true;
-      case 'savepoint':
-        if (!this.single && !this.inTransaction) {
-          throw badRequest('a savepoint needs an open transaction; begin the query with BEGIN');
-        }
-        break;
-      case undefined:
-    }
-    return false;
+  private async commit(): Promise<void> {
+    await this.keys?.beforeCommit();
+    await this.connection.commit(this.callOptions);
+    this.hasCommitted = true;
   }
 
-  private requireTransaction(what: string): void {
-    if (this.single) throw badRequest(`cannot ${what} - the whole query is one transaction`);
-    if (!this.inTransaction) throw badRequest(`cannot ${what} - no transaction is active`);
+  private positionOf({ line }: ScriptStep): string {
+    const { readOnly: isReadOnly, reportsCommits = true } = this.options;
+    const isPartial = this.hasCommitted && reportsCommits && isReadOnly !== true;
+    return [
+      `statement ${this.number} of ${this.plan.total}`,
+      line === undefined ? '' : `, line ${line}`,
+      isPartial ? '; earlier statements were committed' : '',
+    ].join('');
   }
-}
-
-const NOTHING: SqlResult = { type: 'exec', columns: null, rows: null, rows_affected: 0 };
-
-type Control = 'begin' | 'commit' | 'rollback' | 'savepoint';
-
-function controlOf({ opening }: SqlStatement): Control | undefined {
-  switch (opening[0]) {
-    case 'BEGIN':
-      return 'begin';
-    case 'COMMIT':
-    case 'END':
-      return 'commit';
-    case 'ROLLBACK':
-      return opening[1] === 'TO' || opening[2] === 'TO' ? undefined : 'rollback';
-    case 'SAVEPOINT':
-      return 'savepoint';
-    default:
-      return undefined;
-  }
-}
-
-function failed(statement: SqlStatement, cause: unknown, which: string): Error {
-  const verb = statement.returnsRows ? 'execute' : 'exec';
-  const detail = errorMessage(cause);
-  const reason = `Failed to ${verb} query: ${detail} (${which})`;
-  // An error from SQLite itself is the client's mistake. Any other error keeps the status of its cause.
-  const isMistake =
-    cause instanceof Error &&
-    'code' in cause &&
-    (cause.code === 'SQL' || cause.code === 'BAD_REQUEST');
-  return isMistake ? badRequest(reason, { cause }) : new Error(reason, { cause });
-}
-
-/**
- * Converts a result cell for JSON (protocol.md, "SQL"). Numbers (`bigint` beyond 2^53), strings, booleans and null are
- * unchanged. Times become RFC 3339, and blobs become strings. JSON has no infinities, so they become `+Inf` and `-Inf`.
- */
-export function jsonCell(cell: unknown): unknown {
-  if (cell instanceof Date) return formatTime(cell);
-  if (cell instanceof Uint8Array) return Buffer.from(cell).toString('utf8');
-  if (cell === Infinity) return '+Inf';
-  if (cell === -Infinity) return '-Inf';
-  return cell ?? null;
 }

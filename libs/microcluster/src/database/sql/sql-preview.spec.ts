@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { describeError } from '../../errors/error-mapping.js';
 import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
+import { limits } from './sql-batch.fixture.js';
 import { previewSqlBatch } from './sql-preview.js';
 
 const ENDLESS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
@@ -19,7 +20,7 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
 
   async function run(query: string, options = {}) {
     const signal = AbortSignal.timeout(60_000);
-    return (await previewSqlBatch(database.engine, query, { signal, ...options })).results;
+    return (await previewSqlBatch(database.engine, query, { signal, limits, ...options })).results;
   }
   const failureOf = (query: string, options = {}) =>
     run(query, options).then(() => undefined, describeError);
@@ -85,7 +86,7 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
 
     expect(empty).toMatchObject({ columns: ['a "b"?'], rows: [] });
     expect(twice).toMatchObject({
-      columns: ['x', 'x:1'],
+      columns: ['x', 'x'],
       rows: [[{ value: '1' }, { value: '2' }]],
     });
   });

@@ -41,8 +41,13 @@ export function previewOf(value: unknown, maxBytes: number): ValuePreview {
 }
 
 function realPreview(value: number): ValuePreview {
-  const digits = String(value).replace('Infinity', 'Inf');
-  return { type: 'real', value: /^-?\d+$/.test(digits) ? `${digits}.0` : digits };
+  return { type: 'real', value: formatReal(value) };
+}
+
+/** The shortest digits that identify a real. It never looks like an integer. */
+export function formatReal(value: number): string {
+  const digits = Object.is(value, -0) ? '-0' : String(value).replace('Infinity', 'Inf');
+  return /^-?\d+$/.test(digits) ? `${digits}.0` : digits;
 }
 
 function bytesPreview(type: 'text' | 'blob', start: Buffer, bytes: number): ValuePreview {

@@ -2,6 +2,7 @@
 import type { SchemaObject } from '../../database/copy/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../../database/copy/virtual-tables.js';
 import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
+import { describeNewOrphans, type Orphans } from '../../database/sql/orphans.js';
 import { quoteName } from '../../database/sql/sql-literals.js';
 import { importConflict } from './import-plan.js';
 
@@ -24,37 +25,13 @@ export async function countRows(
   return Number((await connection.run(sql, [], limits)).rows[0]?.[0]);
 }
 
-/** The number of rows without a parent row, keyed by a description of the foreign key. */
-export type Orphans = ReadonlyMap<string, number>;
-
-export async function countOrphans(
-  connection: AnyConnection,
-  limits: CallOptions,
-): Promise<Orphans> {
-  const { rows } = await connection.run(
-    'SELECT "table", parent, count(*) FROM pragma_foreign_key_check GROUP BY 1, 2',
-    [],
-    limits,
-  );
-  return new Map(
-    rows.map(([table, parent, count]) => [
-      `"${String(table)}" to "${String(parent)}"`,
-      Number(count),
-    ]),
-  );
-}
-
 /** @throws MicroclusterError `CONFLICT` if a foreign key has more orphans than `before` */
 export async function rejectNewOrphans(
   connection: AnyConnection,
   before: Orphans,
   limits: CallOptions,
 ): Promise<void> {
-  const broken = [...(await countOrphans(connection, limits))]
-    .filter(([key, count]) => count > (before.get(key) ?? 0))
-    .map(([key, count]) => `${count} from ${key}`);
-  if (broken.length === 0) return;
-  throw importConflict(
-    `Foreign keys would refer to rows that do not exist: ${broken.join(', ')}. Add the missing rows or delete the referring ones. "PRAGMA foreign_key_check" lists those in the file.`,
-  );
+  const broken = await describeNewOrphans(connection, before, limits);
+  if (broken === undefined) return;
+  throw importConflict(`${broken} "PRAGMA foreign_key_check" lists those in the file.`);
 }

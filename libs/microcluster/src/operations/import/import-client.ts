@@ -41,7 +41,7 @@ export interface ImportSqlOptions extends ImportOptions {
 export interface ImportDatabaseOptions extends ImportOptions {
   /** Delete existing rows in the imported tables. Default `false`, which makes the import fail if there are any. */
   readonly replace?: boolean;
-  /** Tables and views to leave out. */
+  /** Tables, views, indexes and triggers to leave out. */
   readonly exclude?: readonly string[];
 }
 

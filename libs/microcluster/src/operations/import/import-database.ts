@@ -25,15 +25,17 @@ import {
   BULK_STATEMENT_TIMEOUT_MS,
   inBulkTransaction,
 } from '../../database/sql/bulk-transaction.js';
+import { countOrphans } from '../../database/sql/orphans.js';
 import { mentions } from '../../database/sql/sql-comparison.js';
 import { foldName, quoteName } from '../../database/sql/sql-literals.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import type { Feature } from '../../settings/features.js';
 import { fillTable, type ImportConnections } from './fill-table.js';
-import { countOrphans, countRows, rejectNewOrphans } from './import-checks.js';
+import { countRows, rejectNewOrphans } from './import-checks.js';
 import { importConflict, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
 import type { ImportedDatabase, ImportRun } from './import-protocol.js';
+import { checkCompiles, explainMissingExtension } from './missing-extensions.js';
 import { describeRecomputedValues } from './recomputed-values.js';
 import { openSourceDatabase } from './source-database.js';
 import { sqliteReason } from './sqlite-reason.js';
@@ -41,7 +43,7 @@ import { sqliteReason } from './sqlite-reason.js';
 export interface DatabaseImportRun extends ImportRun {
   /** Delete existing rows in the imported tables. Default `false`, which makes the import fail if there are any. */
   readonly replace?: boolean;
-  /** Tables and views to leave out. */
+  /** Tables, views, indexes and triggers to leave out. */
   readonly exclude?: readonly string[];
   /** This member's features, for their option `afterImport`. */
   readonly features?: readonly Feature[];
@@ -71,7 +73,7 @@ export async function importDatabase(
     }
     return await inBulkTransaction(engine, signal, async (cluster, limits) => {
       const connections = { file: source.connection, cluster, limits };
-      const imported = await new DatabaseImport(connections, run).perform();
+      const imported = await new DatabaseImport(connections, run).perform(source.schema);
       await source.close();
       await run.onRead?.();
       return imported;
@@ -91,9 +93,8 @@ class DatabaseImport {
     private readonly run: DatabaseImportRun,
   ) {}
 
-  async perform(): Promise<ImportedDatabase> {
+  async perform(fileSchema: readonly SchemaObject[]): Promise<ImportedDatabase> {
     const { file, cluster, limits } = this.connections;
-    const fileSchema = await schemaObjects(file, limits);
     const clusterSchema = await schemaObjects(cluster, limits);
     const plan = planImport(fileSchema, clusterSchema, this.run.exclude ?? []);
     await this.requireEmptyTargets(plan, clusterSchema);
@@ -106,7 +107,12 @@ class DatabaseImport {
     const orphans = await withImportContext('the file', () => countOrphans(cluster, limits));
     // Triggers may write to a virtual table while the existing tables are filled, so it is replaced after that.
     await this.fillExistingTables(plan, clusterSchema);
-    await withImportContext('the file', () => this.createMissingObjects(plan));
+    await withImportContext('the file', async () => {
+      await this.createMissingObjects(plan).catch((error: unknown) => {
+        throw explainMissingExtension(error, plan.created);
+      });
+      this.notes.push(...(await checkCompiles(cluster, plan.created, limits)));
+    });
     await this.requireAllRows(expected);
     for (const { source } of plan.tables) {
       if (isVirtualTable(source)) continue;

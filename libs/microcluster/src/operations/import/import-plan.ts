@@ -37,7 +37,7 @@ export function listNames(objects: readonly { readonly name: string }[]): string
 }
 
 /**
- * @param exclude names of tables and views to leave out
+ * @param exclude names of objects to leave out
  * @throws MicroclusterError `CONFLICT` if the file cannot be imported as a whole
  */
 export function planImport(
@@ -49,7 +49,7 @@ export function planImport(
   const note = (text: string, objects: readonly SchemaObject[]): void => {
     if (objects.length > 0) notes.push(`${text}: ${listNames(objects)}`);
   };
-  const included = without(file, excludedObjects(file, exclude));
+  const included = withoutExcluded(file, exclude);
   const reserved = reservedTables(included);
   const bookkeeping = included.filter((object) => isTypeormBookkeeping(object, cluster));
   note("Skipped the framework's tables", reserved);
@@ -116,16 +116,15 @@ function without(
   return objects.filter((object) => !removed.has(object));
 }
 
-function excludedObjects(file: readonly SchemaObject[], names: readonly string[]): SchemaObject[] {
-  return names.flatMap((name) => {
-    const found = file.find(
-      (object) =>
-        (object.type === 'table' || object.type === 'view') &&
-        foldName(object.name) === foldName(name),
-    );
+/** Triggers have their own namespace, so a name means a trigger only if nothing else has it. */
+function withoutExcluded(file: readonly SchemaObject[], names: readonly string[]): SchemaObject[] {
+  const excluded = names.flatMap((name) => {
+    const named = file.filter((object) => foldName(object.name) === foldName(name));
+    const found = named.find(({ type }) => type !== 'trigger') ?? named[0];
     if (found === undefined) throw importConflict(`The file has no table "${name}" to exclude.`);
     return [found, ...shadowTablesOf(found, file)];
   });
+  return without(file, excluded).filter((object) => !excluded.includes(object));
 }
 
 /**

@@ -2,11 +2,13 @@
 import { createReadStream } from 'node:fs';
 import { rejectClusterTableChange } from '../../database/tables/cluster-tables.js';
 import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
-import { withConnection, type ConnectionSource } from '../../database/sql/any-connection.js';
+import type { ConnectionSource } from '../../database/sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
+import type { ResultLimits } from '../../database/sql/result-limits.js';
 import { scriptStatements, type ScriptStatement } from '../../database/sql/script-statements.js';
-import { BatchRun } from '../../database/sql/sql-batch.js';
-import { describeStatement } from '../../database/sql/sql-splitter.js';
+import { stepOf, type ScriptStep } from '../../database/sql/script-step.js';
+import { runBatch } from '../../database/sql/sql-batch.js';
+import { readStep, type CellFormat } from '../../database/sql/step-result.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { decodeChunksWithoutLoss } from '../../protocol/operator-input/decode-text.js';
 import type { ImportedSql, ImportRun } from './import-protocol.js';
@@ -14,52 +16,59 @@ import type { ImportedSql, ImportRun } from './import-protocol.js';
 export interface SqlImportRun extends ImportRun {
   /** Run all statements in one transaction. Default `false`. */
   readonly transaction?: boolean;
+  readonly limits: ResultLimits;
 }
+
+/** Reads every row, because a later one can fail, but none of the values. */
+const NO_VALUES: CellFormat<null> = {
+  select: () => 'NULL',
+  parse: () => null,
+  parsePlain: () => null,
+  maxRows: () => Number.MAX_SAFE_INTEGER,
+};
 
 /**
  * Validates the whole script, and then runs it with the same rules as `POST /core/control/sql`.
  *
- * @throws InvalidValueError if validation fails, before any statement has run; otherwise the errors of {@link BatchRun}
+ * @throws InvalidValueError if validation fails, before any statement has run; otherwise the errors of {@link runBatch}
  */
 export async function importSql(
   engine: ConnectionSource,
   file: string,
-  { signal, onProgress, onRead, transaction = false }: SqlImportRun,
+  { signal, onProgress, onRead, transaction = false, limits }: SqlImportRun,
 ): Promise<ImportedSql> {
-  const total = await checkScript(file, signal);
-  return withConnection(engine, signal, async (connection) => {
-    const limits = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
-    const batch = new BatchRun(connection, limits, transaction);
-    const imported = { statements: 0, rows: 0, discarded: 0 };
-    await batch.start();
-    for await (const statement of statementsIn(file)) {
+  const options = { signal, transaction, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
+  let imported = { statements: 0, rows: 0, discarded: 0 };
+  let total = 0;
+  await runBatch(engine, () => stepsIn(file), options, {
+    onRead,
+    start(count) {
+      imported = { statements: 0, rows: 0, discarded: 0 };
+      total = count;
+    },
+    async handle(step, context) {
+      let hasRows = false;
+      const sink = { columns: () => undefined, row: () => void (hasRows = true) };
+      if (context)
+        imported.rows += await readStep(context, step, { format: NO_VALUES, limits }, sink);
+      imported.discarded += Number(hasRows);
       imported.statements += 1;
-      const kept = batch.hasCommitted ? '; earlier statements were committed' : '';
-      const position = `statement ${imported.statements} of ${total}, line ${statement.line}${kept}`;
-      const isLast = imported.statements === total;
-      if (isLast) await onRead?.();
-      const result = await batch.run(describeStatement(statement), position);
-      imported.rows += result.rows_affected;
-      if (result.rows !== null) imported.discarded += 1;
       onProgress?.(imported.statements, total);
-      if (isLast) break;
-    }
-    await batch.finish();
-    return imported;
+    },
   });
+  return imported;
 }
 
-/** @returns the number of statements */
-async function checkScript(file: string, signal: AbortSignal): Promise<number> {
-  let count = 0;
-  for await (const statement of statementsIn(file)) {
-    signal.throwIfAborted();
+async function* stepsIn(file: string): AsyncGenerator<ScriptStep> {
+  let isEmpty = true;
+  const text = decodeChunksWithoutLoss(createReadStream(file), 'The script');
+  for await (const statement of scriptStatements(text)) {
     rejectClusterTableChange(statement);
     rejectClusterDump(statement);
-    count += 1;
+    isEmpty = false;
+    yield stepOf(statement);
   }
-  if (count === 0) throw new InvalidValueError('The script has no statements');
-  return count;
+  if (isEmpty) throw new InvalidValueError('The script has no statements');
 }
 
 /** Importing another cluster's dump would add its members and join tokens to this cluster. */
@@ -69,8 +78,4 @@ function rejectClusterDump({ sql, line }: ScriptStatement): void {
   throw new InvalidValueError(
     `Line ${line} creates the framework's table "${table}", as the dump of a whole cluster does. Keep only the statements for your own tables, or restore a backup`,
   );
-}
-
-function statementsIn(file: string): AsyncIterable<ScriptStatement> {
-  return scriptStatements(decodeChunksWithoutLoss(createReadStream(file), 'The script'));
 }

@@ -11,7 +11,7 @@ import { dumpDatabase } from '../../database/copy/sql-dump.js';
 import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import { dropContents } from '../../database/copy/write-contents.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
-import { runSqlBatch } from '../../database/sql/sql-batch.js';
+import { limits as resultLimits, runSqlBatch } from '../../database/sql/sql-batch.fixture.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import { importDatabase, type DatabaseImportRun } from './import-database.js';
 import { importSql, type SqlImportRun } from './import-sql.js';
@@ -206,6 +206,70 @@ describe.each(ENGINES)('on $name', ({ open }) => {
       expect(await dump()).toBe(before);
     });
 
+    describe("with the application's own extensions", () => {
+      /** The shell lacks them too, so the file is created with built-in names. */
+      const withExtensions = (sql: string) =>
+        inFile(`CREATE TABLE plain (a); INSERT INTO plain VALUES (1); ${sql};
+          PRAGMA writable_schema = ON;
+          UPDATE sqlite_master SET sql = replace(replace(replace(replace(sql,
+            'NOCASE', 'LOCALIZED'), 'upper(', 'shout('), 'fts4', 'vec0'), 'porter', 'jieba')`);
+      const ROWS = `INSERT INTO t (a) VALUES ('a'), ('B'), ('c')`;
+      const COPY = 'BEGIN INSERT INTO plain VALUES (upper(1)); END';
+
+      it.each([
+        ['t', 'collation LOCALIZED', `CREATE TABLE t (a COLLATE NOCASE UNIQUE); ${ROWS}`],
+        ['t', 'function shout', `CREATE TABLE t (a CHECK (upper(a) > '')); ${ROWS}`],
+        ['t', 'function shout', `CREATE TABLE t (a, b DEFAULT (upper('x'))); ${ROWS}`],
+        ['t', 'module vec0', `CREATE VIRTUAL TABLE t USING fts4(a); ${ROWS}`],
+        [
+          't',
+          'tokenizer jieba',
+          `CREATE VIRTUAL TABLE t USING fts5(a, tokenize = 'porter ascii'); ${ROWS}`,
+        ],
+        ['i', 'collation LOCALIZED', 'CREATE INDEX i ON plain (a COLLATE NOCASE)'],
+        ['i', 'function shout', 'CREATE INDEX i ON plain (upper(a)) WHERE upper(a) > 0'],
+        [
+          'v',
+          'collation LOCALIZED',
+          'CREATE VIEW v AS SELECT a FROM plain ORDER BY a COLLATE NOCASE',
+        ],
+        ['v', 'function shout', 'CREATE VIEW v AS SELECT upper(a) FROM plain'],
+        ['g', 'function shout', `CREATE TRIGGER g AFTER INSERT ON plain ${COPY}`],
+        ['g', 'function shout', `CREATE TRIGGER g AFTER UPDATE OF a ON plain ${COPY}`],
+        ['g', 'function shout', `CREATE TRIGGER g BEFORE DELETE ON plain ${COPY}`],
+      ])('names "%s" with its %s, and imports the rest without it: %s', async (name, what, sql) => {
+        withExtensions(sql);
+        const before = await dump();
+        await expect(run()).rejects.toThrow(
+          `Cannot import "${name}", because the cluster has no ${what}. Leave out`,
+        );
+        expect(await dump()).toBe(before);
+        await run({ exclude: [name] });
+        await inCluster('UPDATE plain SET a = a + 1');
+        expect(await select('SELECT a FROM plain')).toEqual([[2]]);
+      });
+
+      it.each([
+        'CREATE TABLE t (a TEXT COLLATE NOCASE UNIQUE)',
+        'CREATE TABLE t (a); CREATE INDEX i ON t (a COLLATE "NOCASE" DESC)',
+        'CREATE TABLE t (a); CREATE UNIQUE INDEX i ON t (upper(a))',
+        `CREATE TABLE t (a CHECK (upper(a) > '')); CREATE TRIGGER g AFTER DELETE ON t ${COPY}`,
+      ])('fills a table that a migration has created: %s', async (sql) => {
+        await inCluster('CREATE TABLE t (a TEXT UNIQUE)');
+        withExtensions(`${sql}; ${ROWS}`);
+        await run();
+        expect(await select('SELECT a FROM t ORDER BY a')).toEqual([['B'], ['a'], ['c']]);
+      });
+
+      it('reports a trigger that uses an excluded table', async () => {
+        withExtensions(`CREATE VIRTUAL TABLE t USING fts4(a);
+          CREATE TRIGGER g AFTER INSERT ON plain BEGIN INSERT INTO t VALUES (new.a); END`);
+        expect((await run({ exclude: ['t'] })).notes).toContain(
+          'Writes to "plain" will fail: no such table: main.t',
+        );
+      });
+    });
+
     it.each(['t', 'by_a', 'words_segdir', 'the list of free pages'])(
       'rejects a file with a damaged page of %s',
       async (name) => {
@@ -236,7 +300,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
   describe('the import of a script', () => {
     const run = async (script: string, options: Partial<SqlImportRun> = {}) => {
       await writeFile(file, script);
-      return importSql(database.engine, file, { signal, ...options });
+      return importSql(database.engine, file, { signal, limits: resultLimits, ...options });
     };
     const TWO_ROWS = 'INSERT INTO t VALUES (1);\n\nINSERT INTO t VALUES (2);\n';
     beforeEach(async () => void (await inCluster('CREATE TABLE t (a UNIQUE)')));

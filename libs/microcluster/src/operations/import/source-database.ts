@@ -1,11 +1,19 @@
 /** Opens the daemon's private copy of the database that is imported. */
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
+import type { SchemaObject } from '../../database/copy/contents.js';
 import { findDamage } from '../../database/copy/find-damage.js';
+import { schemaObjects } from '../../database/copy/read-contents.js';
 import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { openFileDatabase, type FileDatabase } from '../backup/file-database.js';
 import { isSqliteBackup as startsAsSqliteDatabase } from '../backup/sqlite-backup.js';
+import { replaceUnknownCollations } from './unknown-collations.js';
 import { sqliteReason } from './sqlite-reason.js';
+
+export interface SourceDatabase extends FileDatabase {
+  /** As the file's application has defined it. The connection may use other collations. */
+  readonly schema: readonly SchemaObject[];
+}
 
 /**
  * Opens `file` for writing, so that SQLite applies its write-ahead log or rolls back its journal.
@@ -16,7 +24,7 @@ export async function openSourceDatabase(
   engine: SqlEngine['name'],
   file: string,
   limits: CallOptions,
-): Promise<FileDatabase> {
+): Promise<SourceDatabase> {
   if (!(await startsAsSqliteDatabase(file))) {
     throw new InvalidValueError(
       'The file is not a SQLite database. Unpack or decrypt it first. To run a SQL script, use "microctl sql --transaction - < FILE".',
@@ -25,8 +33,11 @@ export async function openSourceDatabase(
   let opened: FileDatabase | undefined;
   try {
     opened = await openFileDatabase(engine, file, 'write');
-    await requireReadable(opened.connection, limits);
-    return opened;
+    const { connection } = opened;
+    const schema = await schemaObjects(connection, limits);
+    await replaceUnknownCollations(connection, schema, limits);
+    await requireReadable(connection, limits);
+    return { ...opened, schema };
   } catch (error) {
     await opened?.close();
     throw isDqliteError(error, 'SQL') ? unreadable(sqliteReason(error), error) : error;

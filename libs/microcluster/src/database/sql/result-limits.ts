@@ -1,0 +1,60 @@
+/** Bounds the memory that the results of operators' statements take on a member. */
+import { untilAbort } from '@microcluster/dqlite/until-abort';
+import { ConcurrencyLimiter } from '../../async/concurrency-limiter.js';
+import { badRequest } from '../../errors/microcluster-error.js';
+import { BULK_STATEMENT_TIMEOUT_MS } from './bulk-transaction.js';
+
+const MIB = 2 ** 20;
+/** The database process and the daemon each copy a row several times, and escaping can make it six times as long. */
+const ROW_SHARE = 1 / 64;
+/** Twice this size, as in hexadecimal, must fit into one message of the wire protocol. */
+const MAX_ROW_BYTES = 64 * MIB;
+/** A streamed result buffers up to 32 MiB, in addition to the copies of its current row. */
+const MEMORY_PER_READER = 256 * MIB;
+const MAX_READERS = 8;
+
+export class ResultLimits {
+  /** The largest row of a streamed result, and the largest result that is not streamed. */
+  readonly maxBytes: number;
+  private readonly readers: ConcurrencyLimiter;
+
+  /** @param memory the memory of the member's machine or container, in bytes */
+  constructor(memory: number) {
+    this.maxBytes = Math.min(Math.ceil((memory * ROW_SHARE) / MIB) * MIB, MAX_ROW_BYTES);
+    const concurrency = Math.min(Math.ceil(memory / MEMORY_PER_READER), MAX_READERS);
+    this.readers = new ConcurrencyLimiter({ concurrency, slowMs: BULK_STATEMENT_TIMEOUT_MS });
+  }
+
+  /** Runs `read` when few enough other results are being read. It must not wait for the write lock. */
+  async inTurn<T>(signal: AbortSignal, read: () => Promise<T>): Promise<T> {
+    const turn = Promise.withResolvers<void>();
+    const done = Promise.withResolvers<void>();
+    void this.readers.run(() => {
+      turn.resolve();
+      return done.promise;
+    });
+    try {
+      await untilAbort(turn.promise, signal);
+      // After an abort, the first call to the database reports it.
+      return await read();
+    } finally {
+      done.resolve();
+    }
+  }
+
+  /** @param subject the start of the message, such as `a row is` */
+  tooLarge(subject: string, advice: string): Error {
+    const limit = `${this.maxBytes / MIB} MiB`;
+    return badRequest(
+      `${subject} larger than ${limit}, the limit for this member's memory; ${advice}`,
+    );
+  }
+}
+
+/** An SQL expression for the bytes in the values of a row. @param columns quoted names or expressions */
+export function rowBytesSql(columns: readonly string[]): string {
+  if (columns.length < 2) return `ifnull(length(CAST(${columns[0] ?? 'NULL'} AS BLOB)), 0)`;
+  // Add as a balanced tree, because SQLite limits the depth of an expression.
+  const middle = columns.length >> 1;
+  return `(${rowBytesSql(columns.slice(0, middle))} + ${rowBytesSql(columns.slice(middle))})`;
+}

@@ -1,0 +1,98 @@
+/** What a statement of an operator's script means for the script's transactions and foreign keys. */
+import {
+  foldName,
+  keyword,
+  nameOf,
+  parseSql,
+  statementHead,
+  type StatementText,
+} from '@microcluster/dqlite/internal';
+import { errorMessage } from '../../errors/causes.js';
+import { badRequest } from '../../errors/microcluster-error.js';
+import { describeStatement, type SqlStatement } from './sql-splitter.js';
+
+export interface ScriptStep extends SqlStatement {
+  /** Such as `INSERT`, also after WITH. */
+  readonly verb: string;
+  /** The words before {@link target}, such as `INSERT OR REPLACE INTO`. Empty if the statement cannot write. */
+  readonly action: string;
+  /** The table, the other object or the pragma that the statement names, in lowercase. */
+  readonly target: string;
+  readonly control: 'begin' | 'commit' | 'rollback' | 'savepoint' | undefined;
+  /** The argument of a pragma, without quotes. */
+  readonly argument: string | undefined;
+  /** Counted from 1. Only a script in a file has it. */
+  readonly line: number | undefined;
+}
+
+export function stepOf(text: StatementText & { readonly line?: number }): ScriptStep {
+  const statement = describeStatement(text);
+  const { verb, action = '', target } = statementHead(text);
+  return {
+    ...statement,
+    verb,
+    action,
+    target: foldName(target?.name ?? ''),
+    control: controlOf(statement),
+    argument: verb === 'PRAGMA' ? argumentOf(text.sql) : undefined,
+    line: text.line,
+  };
+}
+
+function controlOf({ opening }: SqlStatement): ScriptStep['control'] {
+  switch (opening[0]) {
+    case 'BEGIN':
+      return 'begin';
+    case 'COMMIT':
+    case 'END':
+      return 'commit';
+    case 'ROLLBACK':
+      return opening[1] === 'TO' || opening[2] === 'TO' ? undefined : 'rollback';
+    case 'SAVEPOINT':
+      return 'savepoint';
+    default:
+      return undefined;
+  }
+}
+
+function argumentOf(pragma: string): string | undefined {
+  const nodes = parseSql(pragma);
+  const last = nodes.at(-1);
+  const equals = nodes.findIndex((node) => keyword(node) === '=');
+  if (last?.kind === 'group') return last.nodes.map(nameOf).join('');
+  return equals === -1
+    ? undefined
+    : nodes
+        .slice(equals + 1)
+        .map(nameOf)
+        .join('');
+}
+
+/** The value of `PRAGMA foreign_keys = …`, or `undefined` for another statement. SQLite reads an unknown word as off. */
+export function foreignKeysSetBy({ verb, target, argument }: ScriptStep): 'on' | 'off' | undefined {
+  if (verb !== 'PRAGMA' || target !== 'foreign_keys' || argument === undefined) return undefined;
+  return /^(?:on|yes|true|\+?(?:0x)?0*[1-9].*)$/i.test(argument) ? 'on' : 'off';
+}
+
+/** Whether the statement changes an application's rows or tables, so that its effect depends on the foreign keys. */
+export function changesTable({ action, target }: ScriptStep): boolean {
+  const changes = /^(?:INSERT|REPLACE|UPDATE|DELETE|DROP TABLE|ALTER TABLE)/.test(action);
+  return changes && !target.startsWith('sqlite_');
+}
+
+/** Whether the statement can delete rows of its target, which runs the `ON DELETE` actions of other tables. */
+export function deletesRows({ action }: ScriptStep): boolean {
+  return /^(?:DELETE|DROP TABLE)|REPLACE/.test(action);
+}
+
+/** The error of a statement, in the protocol's format. @param position where the statement is in its script */
+export function stepFailure({ returnsRows }: ScriptStep, cause: unknown, position: string): Error {
+  const verb = returnsRows ? 'execute' : 'exec';
+  const reason = `Failed to ${verb} query: ${errorMessage(cause)} (${position})`;
+  // An error from SQLite itself is the client's mistake. Any other error keeps the status of its cause.
+  const isMistake =
+    cause instanceof Error &&
+    'code' in cause &&
+    (cause.code === 'SQL' || cause.code === 'BAD_REQUEST');
+  return isMistake ? badRequest(reason, { cause }) : new Error(reason, { cause });
+}

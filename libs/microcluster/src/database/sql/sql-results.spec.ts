@@ -1,0 +1,123 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
+import { ResultLimits } from './result-limits.js';
+import { limits, runSqlBatch, runSqlStream } from './sql-batch.fixture.js';
+import { previewSqlBatch } from './sql-preview.js';
+import { writeSqlStream } from './sql-results.js';
+
+const { signal } = new AbortController();
+const ENDLESS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
+
+describe.each(ENGINES)('results on $name', ({ open }) => {
+  let database: OpenDatabase;
+  beforeAll(async () => {
+    database = await open();
+    await database.engine.run(
+      'CREATE TABLE t (id INTEGER PRIMARY KEY, v, at DATETIME, flag BOOLEAN)',
+    );
+  });
+  afterAll(() => database.close());
+  beforeEach(async () => void (await database.engine.run('DELETE FROM t')));
+
+  const stream = (query: string) => runSqlStream(database.engine, query, { signal });
+  const rowsOf = async (query: string) => (await stream(query)).filter(Array.isArray);
+  const count = async () => (await database.engine.run('SELECT count(*) FROM t')).rows[0]?.[0];
+
+  it.each([
+    ['NULL', null],
+    [`''`, ''],
+    [`'a' || char(0) || 'é'`, 'a\0é'],
+    [`char(65279) || '2024-01-02 03:04:05'`, '\ufeff2024-01-02 03:04:05'],
+    ...[
+      `X''`,
+      `X'00FF80'`,
+      `CAST(X'FF41' AS TEXT)`,
+      '-9223372036854775808',
+      '2',
+      '0.30000000000000004',
+    ].map((sql) => [sql, { sql }]),
+    ['1.7976931348623157e308', { sql: '1.7976931348623157e+308' }],
+    ['-1e999', { sql: '-Inf' }],
+  ])('have %s as it is stored, whatever the declared type is', async (value, cell) => {
+    const row = [{ sql: '1' }, cell, cell, cell];
+    expect(
+      await rowsOf(`INSERT INTO t VALUES (1, ${value}, ${value}, ${value}) RETURNING *;
+        SELECT * FROM t; DELETE FROM t RETURNING t.id, v x, "at" AS y, (flag)`),
+    ).toEqual([row, row, row]);
+  });
+
+  it('tell a real from an integer, and keep the names and the order of the columns', async () => {
+    expect(
+      await stream(`SELECT 2.0 AS a, 2 AS a, 7, 1; VALUES (1) UNION SELECT 2 LIMIT 0`),
+    ).toEqual([
+      { statements: 2 },
+      { columns: ['a', 'a', '7', '1'] },
+      ['2.0', '2', '7', '1'].map((sql) => ({ sql })),
+      { rows_affected: 0 },
+      { columns: ['column1'] },
+      { rows_affected: 0 },
+    ]);
+  });
+
+  it('run a write with RETURNING once, and return its own rows', async () => {
+    expect(
+      await rowsOf(`INSERT INTO t (v) VALUES ('a'), ('b') RETURNING v;
+        INSERT INTO t (v) VALUES ('c' || last_insert_rowid()) RETURNING v;
+        UPDATE t SET v = v || '!' RETURNING v`),
+    ).toEqual([['a'], ['b'], ['c2'], ['a!'], ['b!'], ['c2!']]);
+  });
+
+  describe.each([
+    ['as stored', runSqlStream],
+    ['for Go clients', runSqlBatch],
+  ])('%s', (_format, run) => {
+    it('refuse a row that is too large', async () => {
+      const query = `SELECT 1, 2 UNION ALL SELECT zeroblob(5e6), 'a' || char(0) || hex(zeroblob(2e6))`;
+      await expect(run(database.engine, query, { signal })).rejects.toMatchObject({
+        status: 400,
+        message: expect.stringContaining('a row is larger than 8 MiB'),
+      });
+    });
+  });
+
+  it.each([
+    `${ENDLESS} INSERT INTO t (v) SELECT i FROM n LIMIT 40000 RETURNING *`,
+    `${ENDLESS} INSERT INTO t (v) SELECT i FROM n LIMIT 9 RETURNING zeroblob(1e6)`,
+  ])('refuse a large RETURNING before it changes anything: %s', async (query) => {
+    const options = { signal, limits };
+    for (const run of [runSqlStream, runSqlBatch, previewSqlBatch]) {
+      await expect(run(database.engine, query, options)).rejects.toThrow('remove that clause');
+    }
+    expect(await count()).toBe(0);
+  });
+
+  it('are written as they arrive, and stop when the output fails', async () => {
+    let lines = 0;
+    const output = {
+      clear: async () => undefined,
+      async write() {
+        if ((lines += 1) > 100) throw new Error('disk full');
+      },
+    };
+    const query = `INSERT INTO t (v) VALUES (1); ${ENDLESS} SELECT i FROM n`;
+    await expect(
+      writeSqlStream(database.engine, query, { signal, limits, output, transaction: true }),
+    ).rejects.toThrow('disk full');
+    expect(await count()).toBe(0);
+  });
+});
+
+it('reads only as many results at once as the memory allows', async () => {
+  const small = new ResultLimits(512 * 2 ** 20);
+  let running = 0;
+  const seen = await Promise.all(
+    Array.from({ length: 6 }, () =>
+      small.inTurn(signal, async () => {
+        running += 1;
+        await new Promise(setImmediate);
+        return running--;
+      }),
+    ),
+  );
+  expect(Math.max(...seen)).toBe(2);
+});
