@@ -57,10 +57,12 @@ const V8_OPTIONS = ['--max-semi-space-size=2', '--v8-pool-size=1'];
 
 /**
  * The node allocates and frees a lot of memory for each write. Without these settings, glibc returns it to the kernel
- * and requests it again each time. They cost at most the trim threshold in memory. Values are in bytes, and the
- * application's environment overrides them.
+ * and requests it again each time. They cost at most the trim threshold in memory for each arena. By default, most
+ * threads of the pool would get their own arena, and reads of large values would fill them all. Sizes are in bytes, and
+ * the application's environment overrides these settings.
  */
 const ALLOCATOR = {
+  MALLOC_ARENA_MAX: '2',
   MALLOC_MMAP_THRESHOLD_: String(4 * 1024 * 1024),
   MALLOC_TOP_PAD_: String(1024 * 1024),
   MALLOC_TRIM_THRESHOLD_: String(32 * 1024 * 1024),
