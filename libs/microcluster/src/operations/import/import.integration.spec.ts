@@ -218,6 +218,12 @@ describe.each(ENGINES)('on $name', ({ open }) => {
 
       it.each([
         ['t', 'collation LOCALIZED', `CREATE TABLE t (a COLLATE NOCASE UNIQUE); ${ROWS}`],
+        [
+          't',
+          'collation LOCALIZED',
+          `CREATE TABLE t (a COLLATE NOCASE PRIMARY KEY) WITHOUT ROWID; ${ROWS}`,
+        ],
+        ['t', 'function shout', `CREATE TABLE t (a, b TEXT NOT NULL AS (upper(a))); ${ROWS}`],
         ['t', 'function shout', `CREATE TABLE t (a CHECK (upper(a) > '')); ${ROWS}`],
         ['t', 'function shout', `CREATE TABLE t (a, b DEFAULT (upper('x'))); ${ROWS}`],
         ['t', 'module vec0', `CREATE VIRTUAL TABLE t USING fts4(a); ${ROWS}`],
@@ -251,6 +257,8 @@ describe.each(ENGINES)('on $name', ({ open }) => {
 
       it.each([
         'CREATE TABLE t (a TEXT COLLATE NOCASE UNIQUE)',
+        'CREATE TABLE t (a TEXT COLLATE NOCASE PRIMARY KEY) WITHOUT ROWID',
+        'CREATE TABLE t (a, b TEXT NOT NULL AS (upper(a)))',
         'CREATE TABLE t (a); CREATE INDEX i ON t (a COLLATE "NOCASE" DESC)',
         'CREATE TABLE t (a); CREATE UNIQUE INDEX i ON t (upper(a))',
         `CREATE TABLE t (a CHECK (upper(a) > '')); CREATE TRIGGER g AFTER DELETE ON t ${COPY}`,

@@ -7,7 +7,7 @@ import type { AnyConnection, CallOptions } from '../../database/sql/any-connecti
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { openFileDatabase, type FileDatabase } from '../backup/file-database.js';
 import { isSqliteBackup as startsAsSqliteDatabase } from '../backup/sqlite-backup.js';
-import { replaceUnknownCollations } from './unknown-collations.js';
+import { makeReadable } from './readable-copy.js';
 import { sqliteReason } from './sqlite-reason.js';
 
 export interface SourceDatabase extends FileDatabase {
@@ -35,8 +35,7 @@ export async function openSourceDatabase(
     opened = await openFileDatabase(engine, file, 'write');
     const { connection } = opened;
     const schema = await schemaObjects(connection, limits);
-    await replaceUnknownCollations(connection, schema, limits);
-    await requireReadable(connection, limits);
+    await makeReadable(connection, schema, limits, () => requireReadable(connection, limits));
     return { ...opened, schema };
   } catch (error) {
     await opened?.close();
