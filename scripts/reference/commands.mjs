@@ -37,6 +37,7 @@ Libraries add commands such as [\`jobs\`](services/schedule.md#operate), [\`queu
 - With \`tokens add --any-name\`, anyone who holds the token can join under any unused name.
 - A crash can leave a member that exists only in the Raft configuration. To remove it, pass any name and its \`--address\` to \`cluster remove\`.
 - \`sql .dump\` and \`sql .schema\` print the database as SQL, and \`sql -\` reads standard input.
+- \`sql\` prints values as they are stored. A blob appears as \`X'00FF'\`, and a control character as \`\\x00\`.
 - Run \`formation reset\` only if the former cluster is gone.
 - In \`backups list\`, \`OWNER\` is the cluster's ID in S3, and the member's in a directory.
 - If \`cluster load\` is interrupted, run it again. \`--timeout\` aborts \`cluster edit\` only before the first change.

@@ -58,6 +58,22 @@ it('streams a script above 4 MiB, and prints one line', async () => {
   expect(await deleteBooks()).toBe('Rows affected: 1000\n');
 });
 
+it('imports a short script with many writes, which could exceed the timeout of one request', async () => {
+  const script = `BEGIN;\n${'INSERT INTO books DEFAULT VALUES;\n'.repeat(6_000)}COMMIT;\n`;
+  const { out } = await runProgram('microctl', sqlArguments(), process.env, script);
+  expect(out).toBe('Ran 6002 statements, 6000 rows affected\n');
+  expect(await deleteBooks()).toBe('Rows affected: 6000\n');
+});
+
+it('prints values as they are stored', async () => {
+  const out = await daemon.control(
+    'sql',
+    `CREATE TEMP TABLE v (a, b, c DATETIME, d BOOLEAN, e); INSERT INTO v
+     VALUES (X'00FF', 'a' || char(0) || 'b', '2024-01-02 03:04:05', 2, 1.0); SELECT * FROM v`,
+  );
+  expect(out).toContain(`| X'00FF' | a\\x00b | 2024-01-02 03:04:05 | 2 | 1.0 |`);
+});
+
 it('holds no lock for a stalled client, and keeps nothing when it is killed', async () => {
   const child = startScript();
   child.stdin.write(SCRIPT);

@@ -5,6 +5,9 @@ import type { Settings } from '../settings.js';
 
 /** The largest request body that the SQL endpoint accepts. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
+/** More statements than this may exceed the SQL endpoint's timeout of 30 s. */
+const MAX_REQUEST_STATEMENTS = 5000;
+const MAY_PRINT_ROWS = /(?:^|;)[ \t]*(?:SELECT|WITH)\b|\bRETURNING\b/im;
 
 /** Input that is too large for one request. Use it once: iterate over it, or read it as text. */
 export interface LargeInput extends AsyncIterable<Uint8Array> {
@@ -22,7 +25,8 @@ export async function readSqlInput({ terminal, signal }: Settings): Promise<stri
     const next = await rest.next();
     if (next.done === true) {
       const query = decode(head);
-      if (Buffer.byteLength(JSON.stringify({ query })) <= MAX_REQUEST_BYTES) return query;
+      const fits = Buffer.byteLength(JSON.stringify({ query })) <= MAX_REQUEST_BYTES;
+      if (fits && !isLongLoad(query)) return query;
       break;
     }
     head.push(next.value);
@@ -36,6 +40,12 @@ export async function readSqlInput({ terminal, signal }: Settings): Promise<stri
     [Symbol.asyncIterator]: all,
     text: async () => decode([await buffer(all())]),
   };
+}
+
+/** An estimate is enough, because it only chooses between two ways to run the same statements. */
+function isLongLoad(script: string): boolean {
+  const statements = script.match(/;\r?\n/g)?.length ?? 0;
+  return statements > MAX_REQUEST_STATEMENTS && !MAY_PRINT_ROWS.test(script);
 }
 
 function decode(chunks: readonly Uint8Array[]): string {

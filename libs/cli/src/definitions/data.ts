@@ -10,7 +10,7 @@ export function defineData(program: Command, { lazy }: Definitions): void {
     .addHelpText(
       'after',
       '\nThe query may be ".dump" or ".schema" (print the database as SQL), or "-" (read standard input).\n' +
-        'Input above 4 MiB is streamed, has no default timeout, and prints only a summary.',
+        'Input above 4 MiB, or with over 5,000 writes and no query, has no default timeout and prints only a summary.',
     )
     .action(lazy(async () => (await import('../commands/sql.js')).sql));
 

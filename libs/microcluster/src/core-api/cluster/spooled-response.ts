@@ -8,15 +8,17 @@ import path from 'node:path';
 import { addAbortSignal } from 'node:stream';
 import { enoughFrom } from '../../database/engine/decide-space.js';
 import { readSpace } from '../../database/engine/space-guard.js';
-import type { ResultOutput } from '../../database/sql/sql-results.js';
+import type { ResultOutput } from '../../database/sql/json-parts.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { RawReply } from '../../http/core-router/core-route.js';
 import type { UploadSpace } from '../../operations/import/receive-upload.js';
 import { withScratchDirectory } from '../../state/wipe.js';
 
 const MIB = 1024 * 1024;
-/** The number of characters that are kept in memory. */
-const BUFFERED = MIB;
+/** A response of this many characters needs no file, so it also works on a full disk. */
+const IN_MEMORY = MIB;
+/** Later writes are small, because V8 frees a large string only in its rare full collections. */
+const WRITE_LENGTH = 32 * 1024;
 
 export interface ResponseFormat {
   readonly type: string;
@@ -58,7 +60,8 @@ class Spool implements ResultOutput {
 
   async write(text: string): Promise<void> {
     this.pending += text;
-    if (this.pending.length > BUFFERED) await this.flush();
+    if (this.pending.length > (this.file === undefined ? IN_MEMORY : WRITE_LENGTH))
+      await this.flush();
   }
 
   async clear(): Promise<void> {
@@ -79,15 +82,19 @@ class Spool implements ResultOutput {
   }
 
   private async flush(): Promise<void> {
-    const bytes = Buffer.from(this.pending);
+    const { pending } = this;
+    const bytes = Buffer.byteLength(pending);
     this.pending = '';
-    await this.requireRoom(bytes.length);
+    await this.requireRoom(bytes);
     // The directory is deleted at once, so the space is freed when the file closes, even after a crash.
     this.file ??= await withScratchDirectory(this.space.directory, randomUUID(), (directory) =>
       open(path.join(directory, 'response'), 'wx+', 0o600),
     );
-    await this.file.appendFile(bytes);
-    this.fileBytes += bytes.length;
+    // Write the string itself, because a buffer's memory is freed late too.
+    const { bytesWritten } = await this.file.write(pending);
+    if (bytesWritten < bytes)
+      await this.file.appendFile(Buffer.from(pending).subarray(bytesWritten));
+    this.fileBytes += bytes;
   }
 
   /** Leaves enough space that the member keeps accepting writes. */

@@ -8,12 +8,9 @@ import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { rejectClusterTableChanges } from '../../database/tables/cluster-tables.js';
 import { dumpDatabase } from '../../database/copy/sql-dump.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
+import { escapedParts, textParts, type ResultOutput } from '../../database/sql/json-parts.js';
 import { previewSqlBatch } from '../../database/sql/sql-preview.js';
-import {
-  writeSqlBatch,
-  writeSqlStream,
-  type ResultOutput,
-} from '../../database/sql/sql-results.js';
+import { writeSqlBatch, writeSqlStream } from '../../database/sql/sql-results.js';
 import { summarizeWrites } from '../../database/sql/sql-summary.js';
 import { UNIX_LISTENER } from '../../http/access/listener-names.js';
 import {
@@ -23,7 +20,6 @@ import {
   type RawReply,
 } from '../../http/core-router/core-route.js';
 import { ENVELOPE_CONTENT_TYPE, successEnvelope } from '../../protocol/envelope.js';
-import { stringifyJson } from '../../protocol/json.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import { sqlBatchSchema, sqlDumpSchema, sqlQuerySchema } from '../../protocol/schemas.js';
 import { sqlPreviewSchema } from '../../protocol/sql-preview.js';
@@ -90,8 +86,8 @@ export class SqlEndpoints {
     const isPlain = accepts(request, SQL_DUMP_TYPE);
     const format = isPlain ? { type: SQL_DUMP_TYPE } : enveloped('{"text":"', '"}');
     return this.respond(request, format, async (output) => {
-      const text = await dumpDatabase(engine, { schemaOnly: query.get('schema') === '1', signal });
-      await output.write(isPlain ? text : stringifyJson(text).slice(1, -1));
+      const sql = await dumpDatabase(engine, { schemaOnly: query.get('schema') === '1', signal });
+      for (const part of isPlain ? textParts(sql) : escapedParts(sql)) await output.write(part);
     });
   }
 

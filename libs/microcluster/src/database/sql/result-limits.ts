@@ -5,12 +5,12 @@ import { badRequest } from '../../errors/microcluster-error.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from './bulk-transaction.js';
 
 const MIB = 2 ** 20;
-/** The database process and the daemon each copy a row several times, and escaping can make it six times as long. */
-const ROW_SHARE = 1 / 64;
+/** The database process and the daemon each copy a row several times. */
+const ROW_SHARE = 1 / 128;
 /** Twice this size, as in hexadecimal, must fit into one message of the wire protocol. */
 const MAX_ROW_BYTES = 64 * MIB;
 /** A streamed result buffers up to 32 MiB, in addition to the copies of its current row. */
-const MEMORY_PER_READER = 256 * MIB;
+const MEMORY_PER_READER = 512 * MIB;
 const MAX_READERS = 8;
 
 export class ResultLimits {
@@ -53,7 +53,11 @@ export class ResultLimits {
 
 /** An SQL expression for the bytes in the values of a row. @param columns quoted names or expressions */
 export function rowBytesSql(columns: readonly string[]): string {
-  if (columns.length < 2) return `ifnull(length(CAST(${columns[0] ?? 'NULL'} AS BLOB)), 0)`;
+  const [only = 'NULL'] = columns;
+  // SQLite finds the length of a blob without loading it. The length of a text would count characters up to a NUL.
+  if (columns.length < 2) {
+    return `CASE typeof(${only}) WHEN 'text' THEN length(CAST(${only} AS BLOB)) WHEN 'blob' THEN length(${only}) ELSE 0 END`;
+  }
   // Add as a balanced tree, because SQLite limits the depth of an expression.
   const middle = columns.length >> 1;
   return `(${rowBytesSql(columns.slice(0, middle))} + ${rowBytesSql(columns.slice(middle))})`;

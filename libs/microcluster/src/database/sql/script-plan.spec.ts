@@ -82,7 +82,7 @@ describe.each(ENGINES)('a script on $name', ({ open }) => {
         CREATE VIRTUAL TABLE search USING fts5(body);
         CREATE TRIGGER indexed AFTER INSERT ON notes BEGIN INSERT INTO search VALUES (new.body); END;
         INSERT INTO notes VALUES (1, 'red' || char(10) || 'apple'), (7, 'pear'); DELETE FROM notes WHERE id = 7;
-        ANALYZE;\n.dump`);
+        ANALYZE;\n.dump ${transaction ? '--preserve-rowids' : ''}`);
       const statistics = `INSERT INTO sqlite_stat4 VALUES('notes','i','1','0','0',X'00');`;
       await run(dump.replace(/^COMMIT;/m, `${statistics}\nCOMMIT;`), transaction);
       await run(`INSERT INTO notes (body) VALUES ('apple'); INSERT INTO jobs DEFAULT VALUES`);

@@ -122,6 +122,9 @@ function tunesFile({ verb, target, argument }: ScriptStep): boolean {
   return verb === 'PRAGMA' && argument !== undefined && FILE_PRAGMAS.test(target);
 }
 
+/** `.dump --preserve-rowids` also numbers the rows of SQLite's own tables, where the cluster has other rows. */
+const PRESERVED_ROWID = /^(INSERT INTO sqlite_(?:sequence|stat1)\(rowid,[\w,]+\) VALUES\()\d+/;
+
 /**
  * Adapts a statement of an export, which was written for an empty database file.
  *
@@ -132,6 +135,8 @@ export function adaptToCluster(step: ScriptStep, { tables }: ScriptPlan): Script
   // Only some builds of SQLite have this table. It holds statistics for the query planner.
   if (tunesFile(step) || (step.verb === 'INSERT' && step.target === 'sqlite_stat4'))
     return undefined;
+  if (step.target.startsWith('sqlite_') && PRESERVED_ROWID.test(step.sql))
+    return { ...step, sql: step.sql.replace(PRESERVED_ROWID, '$1NULL') };
   if (step.verb !== 'DELETE' || !/^DELETE\s+FROM\s+\W?sqlite_sequence\W?$/i.test(step.sql))
     return step;
   // Keep the counters of other tables, which would otherwise reuse the IDs of deleted rows.

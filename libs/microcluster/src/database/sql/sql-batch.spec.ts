@@ -79,7 +79,7 @@ describe('results', () => {
     [-Infinity, '-Inf'],
     [null, null],
   ])('show the cell %s as %s', (cell, shown) => {
-    expect(jsonCell(cell)).toBe(shown);
+    expect(jsonCell(cell)).toBe(JSON.stringify(shown));
   });
 
   it('are null for separators and comments only', async () => {

@@ -117,6 +117,17 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
     });
   });
 
+  it('keep the rows that refer to a table that is rebuilt in one transaction', async () => {
+    await run(`CREATE TABLE p (id PRIMARY KEY); CREATE TABLE c (p REFERENCES p ON DELETE CASCADE);
+      INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)`);
+    const rebuild = `PRAGMA foreign_keys = OFF; CREATE TABLE q (id PRIMARY KEY); INSERT INTO q SELECT * FROM p;
+      DROP TABLE p; ALTER TABLE q RENAME TO p; SELECT * FROM c`;
+
+    const unconfirmed = await failureOf(rebuild, { transaction: true, readOnly: true });
+    expect(unconfirmed).toMatchObject({ reason: 'QUERY_WRITES' });
+    expect((await run(rebuild, { transaction: true })).at(-1).rows).toHaveLength(1);
+  });
+
   it('say whether earlier statements were committed', async () => {
     const query = `INSERT INTO t (name) VALUES ('b') RETURNING name; SELECT broken`;
 

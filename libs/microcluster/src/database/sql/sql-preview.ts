@@ -6,8 +6,9 @@ import { badRequest } from '../../errors/microcluster-error.js';
 import type { SqlPreview, StatementPreview, ValuePreview } from '../../protocol/sql-preview.js';
 import type { ConnectionSource } from './any-connection.js';
 import type { ResultLimits } from './result-limits.js';
+import type { CellFormat } from './result-reader.js';
 import { runBatch, stepsOf, type SqlBatchOptions } from './sql-batch.js';
-import { readStep, type CellFormat } from './step-result.js';
+import { readStep } from './step-result.js';
 import { parsePreview, previewOf, previewSql } from './value-preview.js';
 
 const MAX_STATEMENTS = 100;
@@ -63,22 +64,19 @@ export async function previewSqlBatch(
       results.push(result);
       if (context === undefined) return;
       const startedAt = performance.now();
-      result.rows_affected = await readStep(
-        context,
-        step,
-        { format: PREVIEW, limits },
-        {
-          columns(names) {
-            if (names.length > 0) result.columns = [...names];
-          },
-          row(cells) {
-            result.truncated ||=
-              result.rows.length === rowLimit(cells.length) ||
-              (room -= JSON.stringify(cells).length) < 0;
-            if (!result.truncated) result.rows.push(cells);
-          },
+      result.rows_affected = await readStep(context, step, {
+        format: PREVIEW,
+        limits,
+        columns(names) {
+          if (names.length > 0) result.columns = [...names];
         },
-      ).catch(rethrowPlainly);
+        row(cells) {
+          result.truncated ||=
+            result.rows.length === rowLimit(cells.length) ||
+            (room -= JSON.stringify(cells).length) < 0;
+          if (!result.truncated) result.rows.push(cells);
+        },
+      }).catch(rethrowPlainly);
       result.duration_ms = Math.round((performance.now() - startedAt) * 10) / 10;
     },
   });

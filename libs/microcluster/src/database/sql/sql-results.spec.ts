@@ -8,7 +8,7 @@ import { writeSqlStream } from './sql-results.js';
 const { signal } = new AbortController();
 const ENDLESS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
 
-describe.each(ENGINES)('results on $name', ({ open }) => {
+describe.each(ENGINES)('results on $name', ({ name, open }) => {
   let database: OpenDatabase;
   beforeAll(async () => {
     database = await open();
@@ -59,12 +59,44 @@ describe.each(ENGINES)('results on $name', ({ open }) => {
     ]);
   });
 
+  it('have long values whole', async () => {
+    const text = `'"' || replace(hex(zeroblob(20000)), '00', '€😀')`;
+    const query = `SELECT ${text}, CAST(${text} AS BLOB) AS b`;
+    const expected = `"${'€😀'.repeat(20_000)}`;
+    const hex = Buffer.from(expected).toString('hex').toUpperCase();
+    expect(await rowsOf(query)).toEqual([[expected, { sql: `X'${hex}'` }]]);
+    const { Results } = await runSqlBatch(database.engine, query, { signal });
+    expect(Results?.[0]?.rows).toEqual([[expected, expected]]);
+  });
+
+  it('have the small rows of a table that also has a large one', async () => {
+    await stream(`INSERT INTO t (v, at) VALUES (zeroblob(9e6), 1), ('a', 3), ('b', 2)`);
+    expect(
+      await rowsOf(
+        `SELECT v FROM t WHERE at > 1 ORDER BY at; SELECT v FROM t ORDER BY at DESC LIMIT 1`,
+      ),
+    ).toEqual([['b'], ['a'], ['a']]);
+  });
+
+  it
+    .runIf(name === 'dqlite')
+    .each(['SELECT at FROM t', 'SELECT flag FROM t', 'DELETE FROM t RETURNING *'])(
+    'for Go clients refuse a value whose conversion would abort the node: %s',
+    async (query) => {
+      await stream(`INSERT INTO t (at, flag) VALUES (1.5, 'x')`);
+      await expect(runSqlBatch(database.engine, query, { signal })).rejects.toThrow(
+        'select it as +column',
+      );
+      expect(await count()).toBe(1);
+    },
+  );
+
   it('run a write with RETURNING once, and return its own rows', async () => {
     expect(
       await rowsOf(`INSERT INTO t (v) VALUES ('a'), ('b') RETURNING v;
         INSERT INTO t (v) VALUES ('c' || last_insert_rowid()) RETURNING v;
-        UPDATE t SET v = v || '!' RETURNING v`),
-    ).toEqual([['a'], ['b'], ['c2'], ['a!'], ['b!'], ['c2!']]);
+        WITH w AS (SELECT '!') UPDATE t SET v = v || '!' RETURNING v || (SELECT * FROM w)`),
+    ).toEqual([['a'], ['b'], ['c2'], ['a!!'], ['b!!'], ['c2!!']]);
   });
 
   describe.each([
@@ -72,10 +104,10 @@ describe.each(ENGINES)('results on $name', ({ open }) => {
     ['for Go clients', runSqlBatch],
   ])('%s', (_format, run) => {
     it('refuse a row that is too large', async () => {
-      const query = `SELECT 1, 2 UNION ALL SELECT zeroblob(5e6), 'a' || char(0) || hex(zeroblob(2e6))`;
+      const query = `SELECT 1, 2 UNION ALL SELECT zeroblob(3e6), 'a' || char(0) || hex(zeroblob(1e6))`;
       await expect(run(database.engine, query, { signal })).rejects.toMatchObject({
         status: 400,
-        message: expect.stringContaining('a row is larger than 8 MiB'),
+        message: expect.stringContaining('a row is larger than 4 MiB'),
       });
     });
   });
@@ -108,7 +140,7 @@ describe.each(ENGINES)('results on $name', ({ open }) => {
 });
 
 it('reads only as many results at once as the memory allows', async () => {
-  const small = new ResultLimits(512 * 2 ** 20);
+  const small = new ResultLimits(2 ** 30);
   let running = 0;
   const seen = await Promise.all(
     Array.from({ length: 6 }, () =>

@@ -2,20 +2,22 @@
 import { isUtf8 } from 'node:buffer';
 import { badRequest } from '../../errors/microcluster-error.js';
 import { stringifyJson } from '../../protocol/json.js';
-import type { SqlStreamLine, StoredCell } from '../../protocol/sql-stream.js';
+import type { SqlStreamLine } from '../../protocol/sql-stream.js';
 import { formatTime } from '../../protocol/time.js';
 import type { ConnectionSource } from './any-connection.js';
+import {
+  decodedParts,
+  enclosed,
+  jsonString,
+  writeArray,
+  type JsonText,
+  type ResultOutput,
+} from './json-parts.js';
 import type { ResultLimits } from './result-limits.js';
+import type { CellFormat, ResultReader } from './result-reader.js';
 import { runBatch, stepsOf, type BatchHandler, type SqlBatchOptions } from './sql-batch.js';
-import { readStep, type CellFormat } from './step-result.js';
+import { readStep } from './step-result.js';
 import { formatReal } from './value-preview.js';
-
-/** Receives the text of a response. */
-export interface ResultOutput {
-  write(text: string): Promise<void>;
-  /** Discards everything that was written. */
-  clear(): Promise<void>;
-}
 
 export interface ResultOptions extends SqlBatchOptions {
   readonly limits: ResultLimits;
@@ -46,17 +48,19 @@ export async function writeSqlBatch(
       async handle(step, context) {
         let head = '{"type":"exec","columns":null,"rows":';
         let hasRows = false;
-        const sink = {
-          columns(names: readonly string[]): void {
+        const reader: ResultReader<JsonText> = {
+          format: GO,
+          limits,
+          columns(names) {
             head = `{"type":"select","columns":${stringifyJson(names)},"rows":`;
           },
-          row(cells: unknown[]): Promise<void> {
+          row(cells) {
             const prefix = hasRows ? ',' : `${before}${head}[`;
             hasRows = true;
-            return output.write(prefix + stringifyJson(cells));
+            return writeArray(output, prefix, cells);
           },
         };
-        const affected = context ? await readStep(context, step, { format: GO, limits }, sink) : 0;
+        const affected = context ? await readStep(context, step, reader) : 0;
         await output.write(
           `${hasRows ? ']' : `${before}${head}null`},"rows_affected":${affected}}`,
         );
@@ -74,9 +78,11 @@ export async function writeSqlStream(
   { limits, output, ...options }: ResultOptions,
 ): Promise<void> {
   const write = (line: SqlStreamLine): Promise<void> => output.write(`${stringifyJson(line)}\n`);
-  const sink = {
-    columns: (names: readonly string[]) => write({ columns: [...names] }),
-    row: write,
+  const reader: ResultReader<JsonText> = {
+    format: STORED,
+    limits,
+    columns: (names) => write({ columns: [...names] }),
+    row: (cells) => writeArray(output, '', cells, '\n'),
   };
   await run(engine, query, options, {
     async start(statements) {
@@ -84,9 +90,7 @@ export async function writeSqlStream(
       await write({ statements });
     },
     async handle(step, context) {
-      const affected = context
-        ? await readStep(context, step, { format: STORED, limits }, sink)
-        : 0;
+      const affected = context ? await readStep(context, step, reader) : 0;
       await write({ rows_affected: affected });
     },
   });
@@ -104,42 +108,43 @@ async function run(
   else await runBatch(engine, () => steps, options, handler);
 }
 
-const GO: CellFormat<unknown> = { parse: jsonCell, parsePlain: jsonCell };
+const GO: CellFormat<JsonText> = { parse: jsonCell, parsePlain: jsonCell };
 
 /**
- * Converts a result cell for JSON (protocol.md, "SQL"). Numbers (`bigint` beyond 2^53), strings, booleans and null are
+ * The JSON of a result cell (protocol.md, "SQL"). Numbers (`bigint` beyond 2^53), strings, booleans and null are
  * unchanged. Times become RFC 3339, and blobs become strings. JSON has no infinities, so they become `+Inf` and `-Inf`.
  */
-export function jsonCell(cell: unknown): unknown {
-  if (cell instanceof Date) return formatTime(cell);
-  if (cell instanceof Uint8Array) return Buffer.from(cell).toString('utf8');
-  if (cell === Infinity) return '+Inf';
-  if (cell === -Infinity) return '-Inf';
-  return cell ?? null;
+export function jsonCell(cell: unknown): JsonText {
+  if (cell instanceof Date) return jsonString(formatTime(cell));
+  if (typeof cell === 'string' || Buffer.isBuffer(cell)) return jsonString(cell);
+  if (cell === Infinity) return '"+Inf"';
+  if (cell === -Infinity) return '"-Inf"';
+  return stringifyJson(cell);
 }
 
 const TEXT_TAG = 't';
 
 /**
- * Text and blobs arrive as tagged bytes, because the wire protocol ends a string at a NUL character. Integers arrive as
- * digits, so that every number is a real.
+ * The JSON of a `StoredCell`. Text and blobs arrive as tagged bytes, because the wire protocol ends a string at a NUL
+ * character. Integers arrive as digits, so that every number is a real.
  */
-const STORED: CellFormat<StoredCell> = {
+const STORED: CellFormat<JsonText> = {
   select: (column) => `CASE typeof(${column})
     WHEN 'integer' THEN CAST(${column} AS TEXT)
     WHEN 'text' THEN CAST('${TEXT_TAG}' || ${column} AS BLOB)
     WHEN 'blob' THEN CAST('b' || ${column} AS BLOB)
     ELSE ${column} END`,
   parse(value) {
-    if (typeof value === 'string') return { sql: value };
-    if (typeof value === 'number') return { sql: formatReal(value) };
-    if (!Buffer.isBuffer(value)) return null;
+    if (typeof value === 'string') return stringifyJson({ sql: value });
+    if (typeof value === 'number') return stringifyJson({ sql: formatReal(value) });
+    if (!Buffer.isBuffer(value)) return 'null';
     const bytes = value.subarray(1);
     const isText = value.toString('latin1', 0, 1) === TEXT_TAG;
-    if (isText && isUtf8(bytes)) return bytes.toString();
-    const blob = `X'${bytes.toString('hex').toUpperCase()}'`;
-    return { sql: isText ? `CAST(${blob} AS TEXT)` : blob };
+    if (isText && isUtf8(bytes)) return jsonString(bytes);
+    const [before, after] = isText ? ['CAST(', ' AS TEXT)'] : ['', ''];
+    const digits = decodedParts(bytes, 'hex').map((part) => part.toUpperCase());
+    return enclosed(`{"sql":"${before}X'`, digits, `'${after}"}`);
   },
   parsePlain: (value) =>
-    value === null || typeof value === 'string' ? value : { sql: String(value) },
+    stringifyJson(value === null || typeof value === 'string' ? value : { sql: String(value) }),
 };

@@ -5,10 +5,11 @@ import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import type { ConnectionSource } from '../../database/sql/any-connection.js';
 import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import type { ResultLimits } from '../../database/sql/result-limits.js';
+import type { CellFormat } from '../../database/sql/result-reader.js';
 import { scriptStatements, type ScriptStatement } from '../../database/sql/script-statements.js';
 import { stepOf, type ScriptStep } from '../../database/sql/script-step.js';
 import { runBatch } from '../../database/sql/sql-batch.js';
-import { readStep, type CellFormat } from '../../database/sql/step-result.js';
+import { readStep } from '../../database/sql/step-result.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { decodeChunksWithoutLoss } from '../../protocol/operator-input/decode-text.js';
 import type { ImportedSql, ImportRun } from './import-protocol.js';
@@ -48,9 +49,9 @@ export async function importSql(
     },
     async handle(step, context) {
       let hasRows = false;
-      const sink = { columns: () => undefined, row: () => void (hasRows = true) };
-      if (context)
-        imported.rows += await readStep(context, step, { format: NO_VALUES, limits }, sink);
+      const row = (): void => void (hasRows = true);
+      const reader = { format: NO_VALUES, limits, columns: () => undefined, row };
+      if (context) imported.rows += await readStep(context, step, reader);
       imported.discarded += Number(hasRows);
       imported.statements += 1;
       onProgress?.(imported.statements, total);
