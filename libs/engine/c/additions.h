@@ -58,6 +58,12 @@ bool microcluster_open_local(struct gateway *g, const char *name);
 void microcluster_request_position(struct gateway *g, struct cursor *rest);
 uint16_t microcluster_append_position(struct conn *c);
 
+/* own-rowid.c */
+int microcluster_track_rowid(struct leader *leader);
+void microcluster_before_exec(struct leader *leader);
+void microcluster_after_exec(struct leader *leader);
+int64_t microcluster_reported_rowid(struct leader *leader);
+
 /* pragmas.c */
 bool microcluster_is_harmless_pragma(const char *name, const char *value);
 bool microcluster_endangers_process(int action, const char *third, const char *fourth);

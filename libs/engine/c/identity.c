@@ -3,5 +3,5 @@
 /* When a patch changes, increment it, and update package/NOTICE and pinned-engine.ts. */
 MICROCLUSTER_EXPORT int microcluster_engine_revision(void)
 {
-	return 18;
+	return 19;
 }

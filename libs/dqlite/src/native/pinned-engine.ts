@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 /** The only build that a node runs on. `revision` is that of `libs/engine/c/identity.c`. */
-export const PINNED_ENGINE = { version: '1.18.7', revision: 18 } as const;
+export const PINNED_ENGINE = { version: '1.18.7', revision: 19 } as const;
 
 /** The package with the engine for this platform. */
 const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
