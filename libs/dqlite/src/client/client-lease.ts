@@ -92,6 +92,7 @@ export class ClientLease {
     this.#isInternal = internal;
     this.#use = use;
     this.#pooled = pooled;
+    pooled?.connection.session.forgetLastWrite();
     this.#confirmation = new LeaseConfirmation(host.terms, (connection) => {
       const isUnused = !this.#isPinned && this.#running === 0;
       if (isUnused && this.#pooled?.connection === connection) this.#releaseConnection();
@@ -441,6 +442,7 @@ export class ClientLease {
           laneOf(this.#writeLock.isHeld, this.#isInternal),
           this.#use,
         ));
+      pooled.connection.session.forgetLastWrite();
       if (!this.#isReleased) return pooled;
       pooled.release();
       throw new DqliteError('CLOSED', { what: 'The lease' });

@@ -12,6 +12,7 @@ import type {
 } from './client-options.js';
 import { checkDatabaseName } from './connection/database-name.js';
 import type { QueryResult } from './connection/exchanges.js';
+import { NO_LAST_WRITE } from './connection/last-write.js';
 import { rowsOf } from './connection/result-stream.js';
 import type { StreamedRow } from './connection/row-buffer.js';
 import {
@@ -176,6 +177,7 @@ export class DqliteClient {
     if (statements.length > 1) return this.#script(statements, values, options);
     // If `sql` contains no statement, classify() throws.
     const statement = statements[0] ?? classify(sql);
+    NO_LAST_WRITE.check(statement, false);
     const deadline = this.#deadline(options);
     if (this.#usesGroupCommit && GroupCommit.accepts(statement)) {
       this.#checkOpen();
@@ -206,6 +208,7 @@ export class DqliteClient {
   ): Promise<QueryResult> {
     const values = copyParameters(parameters);
     const statement = classify(sql);
+    NO_LAST_WRITE.check(statement, false);
     const deadline = this.#deadline(options);
     return this.#run({
       statement,
@@ -225,6 +228,7 @@ export class DqliteClient {
   ): Promise<readonly StepResult[]> {
     const steps = batchOf(statements, options);
     if (steps === undefined) return [];
+    NO_LAST_WRITE.checkSequence(steps, false);
     const statement = mainStatement(steps);
     const deadline = this.#deadline(options);
     if (this.#usesGroupCommit && (GroupCommit.accepts(statement) || needsSavepoint(steps))) {

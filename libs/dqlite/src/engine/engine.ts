@@ -70,7 +70,7 @@ export interface SqlResult {
   readonly rows: readonly (readonly SqlValue[])[];
   /** Rows inserted, updated or deleted; 0 for every other statement. */
   readonly rowsAffected: number;
-  /** Row id of the last row inserted; 0 for every statement but INSERT and REPLACE. */
+  /** The rowid of the last row that the statement has added. 0 if it has added none, or if it returns rows. */
   readonly lastInsertId: number | bigint;
 }
 

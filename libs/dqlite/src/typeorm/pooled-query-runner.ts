@@ -20,7 +20,6 @@ import { namedPlaceholdersError } from './compat/utilities.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
 import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
-import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
 import { portedFrom } from './ported/ported-from.js';
 import { lockOptimisticCaller, outlivedTransaction } from './transaction-scope.js';
@@ -224,8 +223,6 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     }
     const locking = lockOptimisticCaller(this);
     if (locking) await locking;
-    const probe = columnProbe(sql);
-    if (probe !== undefined) await this.run(statementCall(new BoundStatement(probe)));
     switch (statement.kind) {
       case 'begin':
         await this.beginNow(
@@ -338,7 +335,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       if (statement.returning) structured.affected = result.rowsAffected;
     } else if (statement.kind === 'write') {
       structured.affected = result.rowsAffected;
-      structured.raw = INSERTS.test(statement.sql) ? result.lastInsertId : result.rowsAffected;
+      structured.raw = statement.insert ? result.lastInsertId : result.rowsAffected;
     }
     return structured;
   }
@@ -433,8 +430,6 @@ function changesConnectionState({ kind, taints, sql }: Statement): boolean {
 }
 
 const ALWAYS_ON = /^pragma\s+foreign_keys\s*=\s*(?:on|yes|true|1)$/i;
-
-const INSERTS = /^(?:insert|replace|with\b.*\b(?:insert|replace)\s+into)\b/is;
 
 function toRecords({ columns, rows }: SqlResult): SqlRow[] {
   let hasBigints = false;

@@ -13,6 +13,7 @@ import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
 import { databaseErrorOf, errorAfterCommit, isDqliteError } from '../errors/index.js';
 import { CommitSharing } from './commit-sharing.js';
+import { inSavepoint } from './operation-savepoint.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import type { EngineDriver } from './compat/schema-query-runner.js';
@@ -92,6 +93,15 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     } finally {
       lock.release();
     }
+  }
+
+  /** Inside a transaction, it uses a savepoint. Subscribers get no events for that, as they get none from TypeORM. */
+  override atomically<T>(work: () => Promise<T>): Promise<T> {
+    const parent = this.currentLevel();
+    if (parent === undefined)
+      return this.transaction(work, { isolation: undefined, isDedicated: false });
+    const nested = { runner: this, parent, createDeadline: this.createDeadline };
+    return inSavepoint({ ...nested, options: () => this.callOptions() }, work);
   }
 
   /**
@@ -337,7 +347,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   }
 
   /** The caller's innermost scope that uses this runner's connection. */
-  private currentScope(): TransactionScope | undefined {
+  protected currentScope(): TransactionScope | undefined {
     const base = this.base?.effective;
     return transactionScopes.find(
       ({ runner, level }) => runner === this || (base !== undefined && !!level?.isWithin(base)),

@@ -25,11 +25,12 @@ describe.each(ENGINES)('the column names on $name', (engine) => {
     const other = await databases.open({ database });
     await other.query('CREATE TABLE item AS SELECT 1 AS id');
     const source = await databases.open({ database, poolSize: 1 });
-    // Until the column exists, SQLite reads its name as a string. The second run prepares the statement.
-    for (let run = 0; run < 2; run++) await READS[name](source);
+    await expect(READS[name](source)).rejects.toThrow('no such column: note');
 
     await other.query("ALTER TABLE item ADD note DEFAULT 'hello'");
-    expect(await READS[name](source)).toEqual([{ id: 1, note: 'hello' }]);
+    // The second run prepares the statement.
+    for (let run = 0; run < 2; run++)
+      expect(await READS[name](source)).toEqual([{ id: 1, note: 'hello' }]);
 
     await other.query('ALTER TABLE item RENAME note TO NOTE');
     expect(await READS[name](source)).toEqual([{ id: 1, NOTE: 'hello' }]);

@@ -1,4 +1,4 @@
-/** Contract: generated SQL fails on a column that does not exist, and double-quoted strings in plain SQL keep working. */
+/** Contract: generated SQL fails on a column that does not exist. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   EntitySchema,
@@ -177,31 +177,5 @@ describe.each(ENGINES)('a missing column on $name', (engine) => {
     const sql = 'DELETE FROM "note" WHERE NOT("gone" IS NULL)';
     expect(builder.getSql()).toBe(sql);
     await expect(builder.execute()).rejects.toMatchObject({ query: sql });
-  });
-
-  it('keeps double-quoted strings in plain SQL and in fragments', async () => {
-    await dataSource.query('UPDATE "note" SET "title" = "gone" WHERE "id" = 1');
-    expect(await dataSource.query('SELECT title FROM note WHERE title = "gone"')).toHaveLength(1);
-    const update = notes
-      .createQueryBuilder()
-      .update()
-      .set({ title: () => '"a"' });
-    expect(await update.where('"note"."id" = 1 AND title <> "note"').execute()).toMatchObject({
-      affected: 1,
-    });
-    await notes.insert({ id: 3, title: () => '"gone"' });
-    expect(await notes.delete({ title: 'gone' })).toMatchObject({ affected: 1 });
-  });
-
-  it('stores schema statements unchanged, with their double-quoted strings', async () => {
-    const statements = [
-      'CREATE TABLE "task" ("state" text, CONSTRAINT "known" CHECK ("state" IN ("open") OR state BETWEEN "a" AND "b"))',
-      'CREATE INDEX "open" ON "task" ("state") WHERE "state" <> "done"',
-    ];
-    for (const statement of statements) await dataSource.query(statement);
-    await dataSource.query('INSERT INTO "task"("state") SELECT "open" FROM "note"');
-    expect(await dataSource.query("SELECT sql FROM sqlite_master WHERE tbl_name = 'task'")).toEqual(
-      statements.map((sql) => ({ sql })),
-    );
   });
 });

@@ -10,7 +10,7 @@ import type { Channel } from './channel.js';
 import { requestOne, requestRows } from './exchanges.js';
 import { hasRows } from './server-failure.js';
 
-/** The version of the pinned engine's extensions that has added request chains. */
+/** The version of the pinned engine's extensions that has added request chains and exact ids. */
 export const CHAINS_VERSION = 2;
 
 /** SQLite's own limit. */
@@ -30,6 +30,8 @@ export class Capabilities {
   isPinned = false;
   /** Whether the server can skip the rest of a pipelined sequence. */
   hasChains = false;
+  /** Whether the server reports an id only for a statement that has added a row. */
+  hasExactIds = false;
   readonly #channel: Channel;
   #maxParameters: number | undefined;
   #hasReturning: boolean | undefined;

@@ -4,19 +4,27 @@
  */
 import type { SqlParameter } from '../../values.js';
 import type { Deadline } from '../deadline.js';
+import { withWrittenNames } from '../sql/quoted-names.js';
 import type { Statement } from '../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
+import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { sendForOne, sendForRows, type QueryResult, type Receiver } from './exchanges.js';
 import type { SessionLock } from './session-lock.js';
 import type { StatementFrames } from './statement-frames.js';
-import { isStatementMissing, type ExecResult, type StatementRunner } from './statement-runner.js';
+import {
+  isStatementMissing,
+  type ExecResult,
+  type StatementRunner,
+  withOwnId,
+} from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
 import type { WriteQueue } from './write-queue.js';
 
 /** The parts of the session that the fast path shares with it. */
 export interface SessionParts {
   readonly channel: Channel;
+  readonly server: Capabilities;
   readonly frames: StatementFrames;
   readonly transaction: TransactionState;
   readonly runner: StatementRunner;
@@ -77,7 +85,7 @@ export class FastPath {
       retry,
     );
     sendForOne(this.#parts.channel, 'result', frame, 'durable', deadline, {
-      done: ({ lastInsertId, rowsAffected }) => done({ lastInsertId, rowsAffected }),
+      done: (result) => done(withOwnId(statement, result, this.#parts.server.hasExactIds)),
       failed,
     });
     return true;
@@ -94,8 +102,11 @@ export class FastPath {
     const frame = this.#tryLock('query', statement, parameters);
     if (frame === undefined) return false;
     const retry = (): Promise<QueryResult> => this.#session.query(statement, parameters, deadline);
-    const unlocking = this.#unlocking(statement, receiver, retry);
-    sendForRows(this.#parts.channel, frame, 'none', deadline, unlocking);
+    const { done, failed } = this.#unlocking(statement, receiver, retry);
+    sendForRows(this.#parts.channel, frame, 'none', deadline, {
+      done: (result) => done(withWrittenNames(statement, result)),
+      failed,
+    });
     return true;
   }
 

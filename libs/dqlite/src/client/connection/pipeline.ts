@@ -8,13 +8,14 @@ import {
   SKIPPED,
 } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
+import { withWrittenNames } from '../sql/quoted-names.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { type Reply, requestAll } from './exchanges.js';
 import { atStatement, RowCounter, type Step, type StepResult } from './sequence.js';
 import { failureError, type Effect, type ServerFailure } from './server-failure.js';
 import { REFRESH_SCHEMA } from './statement-frames.js';
-import { isStatementMissing } from './statement-runner.js';
+import { isStatementMissing, withOwnId } from './statement-runner.js';
 
 /** A statement and its encoded request. */
 export interface EncodedStep extends Step {
@@ -65,6 +66,7 @@ export class Pipeline {
   readonly #effect: Effect;
   readonly #requests: Request[] = [];
   readonly #usesChains: boolean;
+  readonly #hasExactIds: boolean;
   #needsGuard = false;
   /** Whether the last BEGIN showed that a transaction is open. If not, the next write may have autocommitted. */
   #isOpen = true;
@@ -72,6 +74,7 @@ export class Pipeline {
   constructor(channel: Channel, server: Capabilities, effect: Effect = 'transaction') {
     this.#channel = channel;
     this.#usesChains = server.hasChains;
+    this.#hasExactIds = server.hasExactIds;
     this.#effect = effect;
   }
 
@@ -219,11 +222,10 @@ export class Pipeline {
       return this.#close(new DqliteError('OUTCOME_UNKNOWN', { address, reason }));
     }
     if (response.type === 'result' && !statement.useQuery) {
-      const { lastInsertId, rowsAffected } = response;
-      return { columns: [], rows: [], lastInsertId, rowsAffected };
+      return { columns: [], rows: [], ...withOwnId(statement, response, this.#hasExactIds) };
     }
     if (response.type === 'rows' && statement.useQuery) {
-      const { columns, rows } = response;
+      const { columns, rows } = withWrittenNames(statement, response);
       const rowsAffected = statement.returning ? rows.length : 0;
       return { columns, rows, lastInsertId: 0, rowsAffected };
     }

@@ -55,7 +55,8 @@ export type Sequence = readonly [Step, ...Step[]];
 function sequenceOf(first: SqlStatement, following: readonly SqlStatement[]): Sequence {
   const steps: Sequence = [stepOf(first), ...following.map(stepOf)];
   const rejected = steps.find(
-    ({ statement: { kind } }, at) => kind !== 'write' && (kind !== 'read' || at === 0),
+    ({ statement: { kind, editsSchema } }, at) =>
+      editsSchema || (kind !== 'write' && (kind !== 'read' || at === 0)),
   );
   if (rejected === undefined) return steps;
   throw new DqliteError('STATEMENT_REFUSED', {
@@ -104,10 +105,10 @@ function hasExpectation({ expectAffected, expectRows }: SqlBatchStatement): bool
 /** @throws DqliteError `STATEMENT_REFUSED` unless the statement reads or writes rows */
 export function classifyBatched(sql: string): Statement {
   const statement = classify(sql);
-  const { kind } = statement;
-  if (kind === 'read' || kind === 'write') return statement;
+  const { kind, editsSchema } = statement;
+  if (kind === 'read' || (kind === 'write' && !editsSchema)) return statement;
   const reason =
-    kind === 'ddl' || kind === 'pragma'
+    editsSchema || kind === 'ddl' || kind === 'pragma'
       ? 'a batch only reads and writes rows; use a migration or transaction()'
       : 'a batch is a transaction already; remove this statement';
   throw new DqliteError('STATEMENT_REFUSED', { statement: statement.sql, reason });

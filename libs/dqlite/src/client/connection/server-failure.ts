@@ -3,6 +3,7 @@
  * "Error codes").
  */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
+import { missingColumnHint } from '../sql/quoted-names.js';
 
 /**
  * What a request may have changed if its response is lost.
@@ -125,7 +126,7 @@ export function failureError(
   if (primary === INPUT_OUTPUT && !isLocal(code, effect)) {
     return { error: leadershipLost(failure, address, effect), broken: true };
   }
-  const reason = `${message} (code ${code})`;
+  const reason = `${message} (code ${code})${missingColumnHint(message)}`;
   const error = new DqliteError('SQL', { address, reason }, details);
   // After a failed allocation, the transaction may keep its memory until the connection closes.
   const isClosed =

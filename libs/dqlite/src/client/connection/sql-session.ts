@@ -5,21 +5,30 @@
 import { DqliteError, isDqliteError, toError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
+import { withWrittenNames } from '../sql/quoted-names.js';
 import { classify, type Statement } from '../sql/statement.js';
 import { BriefTransactions } from './brief-transaction.js';
 import { Capabilities, CHAINS_VERSION } from './capabilities.js';
 import type { Channel } from './channel.js';
+import { CheckedStatements } from './checked-statements.js';
 import type { QueryResult } from './exchanges.js';
 import { FastPath } from './fast-path.js';
+import { LastWrite } from './last-write.js';
 import { streamResult } from './result-stream.js';
 import { type Outcome, Pipeline } from './pipeline.js';
-import { needsSavepoint, type Sequence, type StepResult } from './sequence.js';
+import { EMPTY_RESULT, needsSavepoint, type Sequence, type StepResult } from './sequence.js';
 import { SequenceRunner } from './sequence-runner.js';
 import { SessionLock } from './session-lock.js';
 import { holdSchema } from './stable-schema.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
-import { CLEAN_UP_MS, NO_RESULT, StatementRunner, type ExecResult } from './statement-runner.js';
+import {
+  CLEAN_UP_MS,
+  NO_RESULT,
+  StatementRunner,
+  type ExecResult,
+  withOwnId,
+} from './statement-runner.js';
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
 import { journalInMemory, sendBatch, type PreparedWrite } from './write-batch.js';
 import { ENABLE_EXTENSIONS, type Grant, WriteQueue } from './write-queue.js';
@@ -59,6 +68,7 @@ export class SqlSession {
   readonly #brief: BriefTransactions;
   readonly #queue: WriteQueue;
   readonly #sequences: SequenceRunner;
+  readonly #checked: CheckedStatements;
   /** Whether a write with a savepoint has begun a batch on this connection. From then on, such writes may join any batch. */
   #usesSavepoints = false;
 
@@ -77,6 +87,7 @@ export class SqlSession {
     );
     this.#lock = new SessionLock(channel, this.#transaction);
     this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
+    this.#checked = new CheckedStatements(this.#runner, this.#transaction, this.#brief);
     this.#sequences = new SequenceRunner(
       channel,
       this.server,
@@ -88,6 +99,7 @@ export class SqlSession {
     this.fastPath = new FastPath(
       {
         channel,
+        server: this.server,
         frames: this.#frames,
         transaction: this.#transaction,
         runner: this.#runner,
@@ -162,6 +174,7 @@ export class SqlSession {
     this.#queue.isEnabled = row !== undefined;
     this.server.isPinned = this.#queue.isEnabled;
     this.server.hasChains = Number(row?.[0]) >= CHAINS_VERSION;
+    this.server.hasExactIds = this.server.hasChains;
     if (this.#queue.isEnabled && maxRetainedPages !== undefined) {
       const pragma = classify(`PRAGMA microcluster_max_retained_pages=${maxRetainedPages}`);
       await this.#runner.command(pragma, [], deadline);
@@ -176,20 +189,26 @@ export class SqlSession {
   ): Promise<ExecResult> {
     return this.#lock.run(deadline, async () => {
       await this.#check(statement, parameters, deadline);
-      if (!statement.useQuery) return this.#command(statement, parameters, deadline);
-      if (!statement.returning) {
-        await this.#querySafely(statement, parameters, deadline);
-        return NO_RESULT;
-      }
-      return this.#inTransactionIfNeeded(statement, deadline, async () => {
-        await this.#runner.rows(statement, parameters, deadline);
-        const change = (await this.#runner.rows(LAST_CHANGE, [], deadline)).rows[0];
-        const [id, count] = [change?.[0], change?.[1]];
-        return {
-          lastInsertId: typeof id === 'number' || typeof id === 'bigint' ? id : 0,
-          rowsAffected: Number(count ?? 0),
-        };
-      });
+      const result = await this.#checked.run(statement, deadline, (sent) =>
+        this.#execNow(sent, parameters, deadline),
+      );
+      this.#checked.lastWrite.record(statement, result);
+      return result;
+    });
+  }
+
+  async #execNow(...call: Parameters<StatementRunner['command']>): Promise<ExecResult> {
+    const [statement, , deadline] = call;
+    if (!statement.useQuery) return this.#command(...call);
+    if (!statement.returning) {
+      await this.#querySafely(...call);
+      return NO_RESULT;
+    }
+    return this.#inTransactionIfNeeded(statement, deadline, async () => {
+      await this.#runner.rows(...call);
+      const [id, count] = (await this.#runner.rows(LAST_CHANGE, [], deadline)).rows[0] ?? [];
+      const lastInsertId = typeof id === 'number' || typeof id === 'bigint' ? id : 0;
+      return withOwnId(statement, { lastInsertId, rowsAffected: Number(count ?? 0) }, false);
     });
   }
 
@@ -198,12 +217,22 @@ export class SqlSession {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
+    if (!statement.useQuery)
+      return this.exec(statement, parameters, deadline).then(() => ({ columns: [], rows: [] }));
     return this.#lock.run(deadline, async () => {
       await this.#check(statement, parameters, deadline);
-      if (statement.useQuery) return this.#querySafely(statement, parameters, deadline);
-      await this.#command(statement, parameters, deadline);
-      return { columns: [], rows: [] };
+      const result = await this.#checked.run(statement, deadline, (sent) =>
+        this.#querySafely(sent, parameters, deadline),
+      );
+      const rowsAffected = result.rows.length;
+      this.#checked.lastWrite.record(statement, { lastInsertId: 0, rowsAffected });
+      return result;
     });
+  }
+
+  /** Call it when a lease takes the connection, because the earlier writes were those of other callers. */
+  forgetLastWrite(): void {
+    this.#checked.lastWrite = new LastWrite();
   }
 
   /**
@@ -213,7 +242,12 @@ export class SqlSession {
   sequence(steps: Sequence, deadline: Deadline): Promise<StepResult[]> {
     return this.#lock.run(deadline, async () => {
       this.#requireUsable(steps[0].statement);
-      return this.#sequences.run(steps, deadline);
+      const { lastWrite } = this.#checked;
+      lastWrite.checkSequence(steps, this.#transaction.status === 'open');
+      const results = await this.#sequences.run(steps, deadline);
+      for (const [at, { statement }] of steps.entries())
+        lastWrite.record(statement, results[at] ?? EMPTY_RESULT);
+      return results;
     });
   }
 
@@ -323,7 +357,7 @@ export class SqlSession {
       await this.#check(statement, parameters, deadline);
       const effect = this.#transaction.effectOf(statement);
       const frame = await this.#frames.build('query', statement, parameters, effect, deadline);
-      yield* streamResult({
+      const parts = streamResult({
         channel: this.#channel,
         frame,
         effect,
@@ -333,6 +367,7 @@ export class SqlSession {
         onArrived: () => void release(),
         keepConnection: () => this.#transaction.status === 'open',
       });
+      for await (const part of parts) yield withWrittenNames(statement, part);
     } catch (error) {
       await this.#runner.failed(statement, error);
       throw error;
@@ -348,6 +383,7 @@ export class SqlSession {
     deadline: Deadline,
   ): Promise<void> {
     this.#requireUsable(statement);
+    this.#checked.lastWrite.check(statement, this.#transaction.status === 'open');
     await this.#frames.check(statement, parameters, deadline);
   }
 

@@ -66,7 +66,7 @@ export class StatementFrames {
     statement: Statement,
     parameters: readonly SqlParameter[],
   ): Buffer | undefined {
-    const { sql, parameterCount } = statement;
+    const { sentSql: sql, parameterCount } = statement;
     const { length } = parameters;
     if (length !== parameterCount || length > MAX_NARROW_PARAMETERS) return undefined;
     if (this.#server.needsRefresh(statement)) return undefined;
@@ -81,12 +81,12 @@ export class StatementFrames {
     return length === parameterCount && length <= this.#server.confirmedParameters;
   }
 
-  isPrepared({ sql }: Statement): boolean {
-    return this.#cache.has(sql);
+  isPrepared({ sentSql }: Statement): boolean {
+    return this.#cache.has(sentSql);
   }
 
   /** Encodes a checked statement for a pipeline: by id if it is prepared, and otherwise as text. */
-  encode({ sql, useQuery }: Statement, parameters: readonly SqlParameter[]): Buffer {
+  encode({ sentSql: sql, useQuery }: Statement, parameters: readonly SqlParameter[]): Buffer {
     const preparation = this.#cache.has(sql) ? this.#cache.next(sql) : undefined;
     const id = preparation?.action === 'use' ? preparation.id : undefined;
     return encodeStatement(useQuery ? 'query' : 'exec', id ?? sql, parameters);
@@ -101,7 +101,8 @@ export class StatementFrames {
     const recurring = new Set<string>();
     for (const { statement } of steps) {
       if (!this.#server.canPrepare(statement)) continue;
-      if (this.#cache.next(statement.sql).action === 'prepare') recurring.add(statement.sql);
+      if (this.#cache.next(statement.sentSql).action === 'prepare')
+        recurring.add(statement.sentSql);
     }
     const texts = [...recurring].slice(0, MAX_PREPARED_AT_ONCE);
     const frames = [
@@ -129,7 +130,7 @@ export class StatementFrames {
     effect: Effect,
     deadline: Deadline,
   ): Promise<Buffer> {
-    const { sql } = statement;
+    const { sentSql: sql } = statement;
     if (type === 'query' && this.#server.needsRefresh(statement))
       await requestRows(
         this.#channel,

@@ -4,6 +4,7 @@ import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest } from '../../wire/index.js';
 import { Deadline } from '../deadline.js';
+import { withWrittenNames } from '../sql/quoted-names.js';
 import { classify, type Statement } from '../sql/statement.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
@@ -14,9 +15,11 @@ import type { StatementFrames } from './statement-frames.js';
 import type { TransactionState } from './transaction-state.js';
 import { grantOf, type WriteQueue } from './write-queue.js';
 
-/** The result of a statement that returns no rows. Both fields are 0 except for INSERT, REPLACE, UPDATE and DELETE. */
+/** The result of a statement that returns no rows. */
 export interface ExecResult {
+  /** The rowid of the last row that the statement has added, or 0 if it has added none. */
   readonly lastInsertId: number | bigint;
+  /** 0 except for INSERT, REPLACE, UPDATE and DELETE. */
   readonly rowsAffected: number;
 }
 
@@ -24,6 +27,12 @@ export const NO_RESULT: ExecResult = { lastInsertId: 0, rowsAffected: 0 };
 
 /** The timeout of a ROLLBACK or a check after an error, when the caller's own deadline may have expired. */
 export const CLEAN_UP_MS = 2000;
+
+/**
+ * Begins the name of a savepoint that costs no round trip, because the client waits only for a rollback to it. Its
+ * caller must abandon the transaction if that rollback fails.
+ */
+export const OPERATION_SAVEPOINT = 'MICROCLUSTER_OPERATION_';
 
 /** Old servers execute nothing when a statement without columns is sent as a query. */
 const NO_COLUMNS = 'not an error';
@@ -68,6 +77,12 @@ export class StatementRunner {
       this.succeeded(statement);
       return NO_RESULT;
     }
+    if (this.#needsNoResponse(statement)) {
+      const { sql } = statement;
+      this.channel.notify(encodeRequest({ type: 'exec-sql', sql, parameters: [], schema: 0 }));
+      this.succeeded(statement);
+      return NO_RESULT;
+    }
     const effect = this.transaction.effectOf(statement);
     this.transaction.sending(statement);
     try {
@@ -78,7 +93,7 @@ export class StatementRunner {
       this.succeeded(statement);
       // Report the numbers only for a write. After any other statement, they belong to an earlier write.
       if (statement.kind !== 'write') return NO_RESULT;
-      return { lastInsertId: result.lastInsertId, rowsAffected: result.rowsAffected };
+      return withOwnId(statement, result, this.server.hasExactIds);
     } catch (error) {
       if (isStatementMissing(error)) {
         this.frames.clearCache();
@@ -95,6 +110,13 @@ export class StatementRunner {
       }
       throw error;
     }
+  }
+
+  /** If such a savepoint is missing, the rollback to it fails. If it is left open, the transaction ends it. */
+  #needsNoResponse({ savepoint }: Statement): boolean {
+    if (savepoint === undefined || savepoint.action === 'rollback') return false;
+    const isReady = this.transaction.status === 'open' && this.channel.ended === undefined;
+    return isReady && this.channel.isIdle && savepoint.name.startsWith(OPERATION_SAVEPOINT);
   }
 
   async #granted({ rowsAffected }: ExecResult, sentAt: number, deadline: Deadline): Promise<void> {
@@ -117,7 +139,7 @@ export class StatementRunner {
       const frame = await this.frames.build('query', statement, parameters, effect, deadline);
       const result = await requestRows(this.channel, frame, effect, deadline);
       this.succeeded(statement);
-      return result;
+      return withWrittenNames(statement, result);
     } catch (error) {
       if (isStatementMissing(error)) {
         this.frames.clearCache();
@@ -168,6 +190,20 @@ export class StatementRunner {
     const undo = encodeRequest({ type: 'exec-sql', sql: ROLLBACK.sql, parameters: [], schema: 0 });
     await requestOne(this.channel, 'result', undo, 'none', deadline);
   }
+}
+
+/**
+ * The result of a write, with an id only if it has added a row.
+ *
+ * @param isExact whether the server has made sure of that. Any other server reports its connection's last rowid.
+ */
+export function withOwnId(
+  { insert }: Statement,
+  { lastInsertId, rowsAffected }: ExecResult,
+  isExact: boolean,
+): ExecResult {
+  const isOwn = insert !== undefined && rowsAffected > 0 && (isExact || insert !== 'upsert');
+  return { lastInsertId: isOwn ? lastInsertId : 0, rowsAffected };
 }
 
 function isSql(error: unknown, code: number): error is DqliteError {

@@ -70,7 +70,7 @@ export class TransactionState {
         ? 'durable'
         : 'none';
     }
-    return this.#wrote && this.#commits(statement) ? 'durable' : 'transaction';
+    return this.#wrote && this.commits(statement) ? 'durable' : 'transaction';
   }
 
   /** Records that `statement` is being sent. A write may take effect even if no response arrives. */
@@ -108,7 +108,7 @@ export class TransactionState {
   }
 
   /** Whether success of `statement` would commit the open transaction. */
-  #commits(statement: Statement): boolean {
+  commits(statement: Statement): boolean {
     if (statement.kind === 'commit') return true;
     const { savepoint } = statement;
     if (savepoint?.action !== 'release' || this.#begun) return false;

@@ -1,8 +1,15 @@
 /** Classifies a statement: everything that the client must know about it before sending it. */
 import { LRUCache } from 'lru-cache';
 import { DqliteError } from '../../errors/index.js';
+import {
+  type InsertKind,
+  insertKind,
+  type LastWriteFunction,
+  lastWriteFunctions,
+} from './last-write-use.js';
 import { findPlaceholders, withSqliteNumbering } from './numbered-parameters.js';
 import { pragmaOf } from './pragma.js';
+import { withStrictNames } from './quoted-names.js';
 import { splitStatements, type StatementText } from './split-statements.js';
 import { outsideParentheses } from './sql-lists.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
@@ -23,6 +30,8 @@ export type StatementKind =
 export interface Statement {
   /** Without the final semicolon and the comments around it, and with `?n` in place of `$n`. */
   readonly sql: string;
+  /** The text that the database receives. In a read or a write, names that could be read as strings are in backticks. */
+  readonly sentSql: string;
   readonly kind: StatementKind;
   /** Whether it has a RETURNING clause. */
   readonly returning: boolean;
@@ -43,6 +52,12 @@ export interface Statement {
   readonly needsCurrentSchema: boolean;
   /** Whether a prepared form stays valid on every server when another client changes the schema. */
   readonly preparable: boolean;
+  /** Whether it writes to `sqlite_schema` directly. */
+  readonly editsSchema: boolean;
+  /** The functions that it calls whose result comes from the connection's last write. */
+  readonly readsLastWrite: readonly LastWriteFunction[];
+  /** Undefined unless it is an INSERT or a REPLACE. */
+  readonly insert: InsertKind | undefined;
   /** The number of parameters that it expects. */
   readonly parameterCount: number;
   readonly beginMode?: 'deferred' | 'immediate' | 'exclusive';
@@ -53,8 +68,10 @@ export interface Statement {
   readonly target: { readonly name: string; readonly schema?: string } | undefined;
 }
 
+const READ_VERBS = new Set(['SELECT', 'VALUES', 'EXPLAIN']);
 const WRITE_VERBS = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
 const SCHEMA_VERBS = new Set(['CREATE', 'ALTER', 'DROP', 'ANALYZE', 'REINDEX']);
+const SCHEMA_TABLE = /^sqlite_(?:master|schema)$/i;
 const COLUMN_LIST_KEYWORDS = new Set(['SELECT', 'DISTINCT', 'ALL', 'RETURNING']);
 const COLUMN_MATCHING_KEYWORDS = new Set(['UNION', 'INTERSECT', 'EXCEPT', 'USING']);
 
@@ -139,10 +156,14 @@ function describe({ sql, tokens }: StatementText): Statement {
   if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
   const { verb, target } = statementHead({ sql, tokens });
   const followsSchema = tokens.some((_, i) => isStar(tokens, i));
+  const usesRows = READ_VERBS.has(verb) || WRITE_VERBS.has(verb);
+  const numbered = withSqliteNumbering(sql);
+  const strict = usesRows ? withStrictNames({ sql, tokens }) : sql;
   const base: Statement = {
     verb,
     target,
-    sql: withSqliteNumbering(sql),
+    sql: numbered,
+    sentSql: strict === sql ? numbered : withSqliteNumbering(strict),
     kind: 'write',
     returning: false,
     useQuery: false,
@@ -152,12 +173,15 @@ function describe({ sql, tokens }: StatementText): Statement {
     followsSchema,
     needsCurrentSchema: followsSchema && !compilesWithAnyColumns(verb, tokens),
     preparable: false,
+    editsSchema: WRITE_VERBS.has(verb) && SCHEMA_TABLE.test(target?.name ?? ''),
+    readsLastWrite: usesRows && verb !== 'EXPLAIN' ? lastWriteFunctions(tokens) : [],
+    insert: insertKind(verb, tokens),
     parameterCount: findPlaceholders(tokens).reduce(
       (most, { index }) => Math.max(most, index + 1),
       0,
     ),
   };
-  if (verb === 'SELECT' || verb === 'VALUES' || verb === 'EXPLAIN') {
+  if (READ_VERBS.has(verb)) {
     const preparable = verb !== 'EXPLAIN' && !followsSchema;
     return { ...base, kind: 'read', useQuery: true, writes: false, preparable };
   }

@@ -8,15 +8,15 @@
  * Two kinds of rewrite cannot be in the list:
  *
  * - Before it, `escapeQueryWithParameters()` in the TypeORM driver adjusts the output of query builders. It replaces
- *   `CURRENT_TIMESTAMP`, quotes columns and adds `onUpdate` assignments (`typeorm/compat/built-writes.ts`), and turns
+ *   `CURRENT_TIMESTAMP`, adds `onUpdate` assignments (`typeorm/compat/built-writes.ts`), and turns
  *   named parameters into `?` (`typeorm/compat/display-sql.ts`). This needs entity metadata, must not touch raw
  *   queries, and works on a template that is not valid SQL yet (`:...ids`).
  * - After it, the embedded engine runs a statement again in a different form if the result contains an integer that
  *   sqlite3 may have rounded (`../sqlite/exact-integers.ts`). This needs the result.
  *
- * The client only removes the final semicolon and the surrounding comments, and replaces `$n` with `?n`.
+ * The client only removes the final semicolon and the surrounding comments, replaces `$n` with `?n`, and puts names in
+ * backticks that SQLite could read as strings (`client/sql/quoted-names.ts`).
  */
-import { withSqliteNumbering } from '../../client/sql/numbered-parameters.js';
 import type { BoundStatement } from './bound-statement.js';
 import { shortenColumnNames } from './column-names.js';
 import { limitExpressionDepth } from './expression-depth.js';
@@ -56,7 +56,7 @@ const REWRITES: Readonly<Record<Stage, readonly Rewrite[]>> = {
     // names of the outermost SELECT, and step 3 adds one with the long names.
     shortenColumnNames,
 
-    // Steps 5 to 7 write parameter values into the SQL, which then differs from call to call. They come late
+    // Steps 5, 6 and 8 write parameter values into the SQL, which then differs from call to call. They come late
     // because step 3 caches its result by SQL.
 
     // 5. Inlines strings that contain NUL, which the protocol would truncate.
@@ -65,10 +65,10 @@ const REWRITES: Readonly<Record<Stage, readonly Rewrite[]>> = {
     limitParameterCount,
   ],
   sqlite: [
-    // 7. Inlines the values that the sqlite3 package binds incorrectly.
+    // 7. Makes the changes that the client makes for dqlite.
+    (statement) => statement.with(statement.parsed.sentSql),
+    // 8. Inlines the values that the sqlite3 package binds incorrectly.
     adaptToSqlite3,
-    // 8. Replaces `$n` with `?n`, as the client does for dqlite.
-    (statement) => statement.with(withSqliteNumbering(statement.sql)),
   ],
 };
 

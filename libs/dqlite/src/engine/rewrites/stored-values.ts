@@ -7,7 +7,7 @@
  * result column.
  */
 import { splitAtCommas } from '../../client/sql/sql-lists.js';
-import { quoteAlways, quoteWithBackticks } from '../../client/sql/sql-names.js';
+import { quoteAlways } from '../../client/sql/sql-names.js';
 import { isPunctuation, isWord, tokens } from '../../client/sql/sql-tokens.js';
 import { isDqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
@@ -131,10 +131,13 @@ export function preserveStoredValues(
   return statement.with(columns.rewritten);
 }
 
-/** The columns of `*` can move after the lookup. SQLite renames duplicates to `id:1`, and later ones randomly. */
+/**
+ * The columns of `*` can move after the lookup. Not every name can be selected, however: SQLite renames duplicates to
+ * `id:1` and later ones randomly, and the client changes the quotes in the name of an expression.
+ */
 function wrapByName(sql: string, columns: readonly string[]): string {
-  const hasRandomNames = columns.some((name) => /:\d{2,}$/.test(name));
-  if (hasRandomNames || columnAliases(sql) !== undefined) return wrapByPosition(sql, columns);
+  const hasUnstableNames = columns.some((name) => /:\d{2,}$|"/.test(name));
+  if (hasUnstableNames || columnAliases(sql) !== undefined) return wrapByPosition(sql, columns);
   return `WITH ${RESULT} AS (\n${sql}\n) SELECT ${columns.map(asExpression).join()} FROM ${RESULT}`;
 }
 
@@ -161,7 +164,6 @@ function rewriteReturning(sql: string, columns: readonly string[]): string {
   return `${sql.slice(0, all[clause]?.end)} ${items.join(', ')}`;
 }
 
-/** SQLite would read a dropped column in double quotes as a string. */
 function asExpression(column: string): string {
-  return `+${quoteWithBackticks(column)} AS ${quoteAlways(column)}`;
+  return `+${quoteAlways(column)} AS ${quoteAlways(column)}`;
 }

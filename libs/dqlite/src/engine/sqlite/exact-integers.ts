@@ -58,12 +58,12 @@ function digitsOf(columns: readonly string[]): string[] {
   });
 }
 
-/** Converts a row of {@link withExactIntegers} into a row of the original query. */
-export function toExactRow(row: Sqlite3Row, columns: readonly string[]): SqlRow {
+/** Converts a row of {@link withExactIntegers} into a row of the original query. @param keys those of that row */
+export function toExactRow(row: Sqlite3Row, columns: readonly string[], keys = columns): SqlRow {
   const exact: Record<string, SqlValue> = {};
-  for (const name of columns) {
+  for (const [at, name] of columns.entries()) {
     const digits = row[name + SUFFIX];
-    exact[name] = typeof digits === 'string' ? BigInt(digits) : (row[name] ?? null);
+    exact[keys[at] ?? name] = typeof digits === 'string' ? BigInt(digits) : (row[name] ?? null);
   }
   return exact;
 }

@@ -2,12 +2,12 @@
  * A connection of the embedded engine that one caller uses exclusively. It manages transactions, and holds the write
  * lock during writes.
  */
+import { LastWrite } from '../../client/connection/last-write.js';
+import { type CheckedConnection, SchemaChecks } from '../../client/connection/schema-checks.js';
 import {
-  atStatement,
   batchOf,
   mainStatement,
   needsSavepoint,
-  RowCounter,
   type Sequence,
   type SqlBatchStatement,
 } from '../../client/connection/sequence.js';
@@ -26,6 +26,7 @@ import type {
 } from '../engine.js';
 import { BoundStatement } from '../rewrites/bound-statement.js';
 import { checkRunOptions } from '../run-options.js';
+import { type Run, runSteps } from './run-steps.js';
 import { failCommit, isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';
 import type { SqliteHandle } from './sqlite-handle.js';
 
@@ -70,6 +71,8 @@ export class SqliteConnection implements SqlConnection {
   private rollbacks = 0;
   /** The streams that are still open. */
   private readonly streams = new Set<AsyncGenerator<SqlRow, void, undefined>>();
+  private readonly lastWrite = new LastWrite();
+  private readonly schema = new SchemaChecks();
 
   constructor(private readonly lease: SqliteLease) {}
 
@@ -92,10 +95,8 @@ export class SqliteConnection implements SqlConnection {
     else if (kind === 'commit') await this.commit(options);
     else if (kind === 'rollback') await this.rollback();
     else {
-      const run = (remaining: SqlCallOptions): Promise<SqlResult> =>
-        this.lease.handle.run(statement, remaining);
       return this.withinTransaction(options, (remaining) =>
-        this.runNow(statement.parsed, remaining, run),
+        this.runNow(statement.parsed, remaining, (rest) => this.runChecked(statement, rest)),
       );
     }
     return NO_RESULT;
@@ -119,9 +120,12 @@ export class SqliteConnection implements SqlConnection {
     options: SqlCallOptions = {},
   ): AsyncGenerator<SqlRow, void, undefined> {
     const { rollbacks } = this;
-    const rows = this.lease.handle.stream(new BoundStatement(sql, parameters), options);
-    const step = (): Promise<IteratorResult<SqlRow, void>> =>
-      this.detectingRollback(() => rows.next());
+    const statement = new BoundStatement(sql, parameters);
+    const rows = this.lease.handle.stream(statement, options);
+    const step = (): Promise<IteratorResult<SqlRow, void>> => {
+      this.lastWrite.check(statement.parsed, this.inTransaction);
+      return this.detectingRollback(() => rows.next());
+    };
     this.streams.add(rows);
     try {
       for (;;) {
@@ -240,25 +244,67 @@ export class SqliteConnection implements SqlConnection {
       : this.withLock(this.lease.writeLock, options, commit);
   }
 
-  /** Outside a transaction, the savepoint is the transaction. */
-  private async runSequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult[]> {
+  private async runChecked(statement: BoundStatement, options: SqlCallOptions): Promise<SqlResult> {
+    const { parsed, parameters } = statement;
+    const { handle } = this.lease;
+    this.lastWrite.check(parsed, this.inTransaction);
+    const result = await (this.schema.appliesTo(parsed)
+      ? this.schema.run(parsed, this.checkedConnection(options), (sent) =>
+          handle.run(
+            sent === parsed ? statement : new BoundStatement(sent.sentSql, parameters),
+            options,
+          ),
+        )
+      : handle.run(statement, options));
+    this.lastWrite.record(parsed, result);
+    return result;
+  }
+
+  private checkedConnection(options: SqlCallOptions): CheckedConnection {
+    const run = this.runnerWithin(options);
+    return {
+      inTransaction: this.state === 'open',
+      run: async (sql) => (await run(new BoundStatement(sql))).rows,
+      transaction: (work) => this.inSavepoint(run, work),
+      abort: async () => {
+        await this.rollbackNow();
+        this.state = 'ended';
+      },
+    };
+  }
+
+  /** Runs statements that share the timeout of one call. */
+  private runnerWithin(options: SqlCallOptions): Run {
     const deadline = this.deadlineOf(options);
-    const run = (statement: BoundStatement): Promise<SqlResult> =>
-      this.lease.handle.run(statement, withRemainingTime(deadline, options));
-    if (this.state === 'open' && !needsSavepoint(steps)) return runSteps(steps, run);
+    return (statement) => this.lease.handle.run(statement, withRemainingTime(deadline, options));
+  }
+
+  private async runSequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult[]> {
+    this.lastWrite.checkSequence(steps, this.inTransaction);
+    const run = this.runnerWithin(options);
+    const results = await (this.state === 'open' && !needsSavepoint(steps)
+      ? runSteps(steps, run)
+      : this.inSavepoint(run, () => runSteps(steps, run)));
+    for (const [at, { statement }] of steps.entries())
+      this.lastWrite.record(statement, results[at] ?? NO_RESULT);
+    return results;
+  }
+
+  /** Outside a transaction, the savepoint is the transaction. */
+  private async inSavepoint<T>(run: Run, work: () => Promise<T>): Promise<T> {
     await run(SAVEPOINT);
     try {
-      const results = await runSteps(steps, run);
+      const result = await work();
       await run(RELEASE);
-      return results;
+      return result;
     } catch (error) {
-      await this.undoSequence();
+      await this.undoSavepoint();
       throw error;
     }
   }
 
   /** Ignores the caller's deadline, which may have expired. If the writes cannot be undone, the transaction must not commit. */
-  private async undoSequence(): Promise<void> {
+  private async undoSavepoint(): Promise<void> {
     const { handle } = this.lease;
     try {
       await handle.run(UNDO);
@@ -285,6 +331,7 @@ export class SqliteConnection implements SqlConnection {
         reason: 'the connection is in a transaction already; use a savepoint to nest transactions',
       });
     }
+    this.schema.forgetEdits();
     const deadline = this.deadlineOf(options);
     if (mode === 'immediate' && !this.lease.holdsWriteLock) {
       await this.lease.writeLock.acquire(deadline);
@@ -304,6 +351,7 @@ export class SqliteConnection implements SqlConnection {
     if (this.state === 'idle') {
       throw new DqliteError('MISUSE', { what: 'COMMIT', reason: 'no transaction is open' });
     }
+    if (this.schema.hasEdits) await this.schema.beforeCommit(this.checkedConnection(options));
     await this.detectingRollback(() => this.lease.handle.run(COMMIT, options)).catch(failCommit);
     this.state = 'idle';
     this.releaseWriteLock();
@@ -364,25 +412,6 @@ export class SqliteConnection implements SqlConnection {
     if (this.released) throw new DqliteError('CLOSED', { what: 'The connection' });
     if (this.state === 'ended') throw transactionEnded();
   }
-}
-
-/** Runs the steps one by one, and stops at the first error or missed expectation. */
-async function runSteps(
-  steps: Sequence,
-  run: (statement: BoundStatement) => Promise<SqlResult>,
-): Promise<SqlResult[]> {
-  const counter = new RowCounter();
-  const results: SqlResult[] = [];
-  for (const step of steps) {
-    const statement = new BoundStatement(step.statement.sql, step.parameters);
-    const result = await run(statement).catch((error: unknown) => {
-      throw atStatement(error, step.index);
-    });
-    const missed = counter.check(step, result);
-    if (missed !== undefined) throw missed;
-    results.push(result);
-  }
-  return results;
 }
 
 /** The options of a call, with the remaining time as their timeout. */

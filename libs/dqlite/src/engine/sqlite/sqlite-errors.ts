@@ -1,5 +1,6 @@
 /** Converts sqlite3 errors into the same errors that dqlite reports for the same problem. */
 import { outcomeUnknown } from '../../client/connection/server-failure.js';
+import { missingColumnHint } from '../../client/sql/quoted-names.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Sqlite3Error } from './binding.js';
 
@@ -61,6 +62,10 @@ export function fromSqlite3Error(error: Sqlite3Error, file: string): DqliteError
         { ...details, sqliteCode: code },
       );
     default:
-      return new DqliteError('SQL', { address: file, reason }, { ...details, sqliteCode: code });
+      return new DqliteError(
+        'SQL',
+        { address: file, reason: reason + missingColumnHint(reason) },
+        { ...details, sqliteCode: code },
+      );
   }
 }

@@ -1,26 +1,33 @@
 /** One open sqlite3 database handle. It runs one statement at a time, and interrupts it on a timeout or an abort. */
 import { outcomeUnknown } from '../../client/connection/server-failure.js';
 import { Deadline } from '../../client/deadline.js';
+import { withWrittenNames, writtenName } from '../../client/sql/quoted-names.js';
+import type { Statement } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import { clearInterval, setInterval } from '../../timers.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine.js';
 import { BoundStatement } from '../rewrites/bound-statement.js';
 import { rewrite } from '../rewrites/rewrites.js';
-import type { Sqlite3Binding, Sqlite3Database, Sqlite3Error, Sqlite3Row } from './binding.js';
+import type {
+  Sqlite3Binding,
+  Sqlite3Database,
+  Sqlite3Error,
+  Sqlite3Row,
+  Sqlite3RunResult,
+} from './binding.js';
 import {
   mayBeRounded,
   returningExactIntegers,
   toExactRow,
   withExactIntegers,
 } from './exact-integers.js';
+import { addedRowId, readLastRow } from './inserted-ids.js';
 import { fromSqlite3Error, isInterrupted } from './sqlite-errors.js';
 
 /** How long another process may lock the file before a statement fails with BUSY. */
 const BUSY_TIMEOUT_MS = 5_000;
 /** An interrupt affects only a statement that has started, so it is repeated until the statement ends. */
 const INTERRUPT_EVERY_MS = 2;
-/** Match it against the parsed SQL, which has no leading comment. */
-const INSERTS = /^(?:insert|replace|with)\b/i;
 
 type Finish<T> = (error: Sqlite3Error | null, value?: T) => void;
 
@@ -29,6 +36,8 @@ export class SqliteHandle {
   private last: Promise<unknown> = Promise.resolve();
   /** Whether new statements are rejected. */
   private aborted = false;
+  /** The last rowid, unless a statement may have changed it without reporting it. */
+  private lastId: number | undefined;
 
   private constructor(
     private readonly db: Sqlite3Database,
@@ -66,18 +75,18 @@ export class SqliteHandle {
   async run(given: BoundStatement, options: SqlCallOptions = {}): Promise<SqlResult> {
     const { kind, returning } = given.parsed;
     const statement = rewrite(given, 'sqlite');
-    if (kind === 'write' && !returning)
-      return this.write(statement, INSERTS.test(given.parsed.sql), options);
+    if (kind === 'write' && !returning) return this.write(statement, given.parsed, options);
+    if (returning || kind === 'ddl') this.lastId = undefined;
     const rows = returning
       ? await this.returningRows(statement, options)
       : await this.exactRows(statement, kind === 'read', options);
     const columns = Object.keys(rows[0] ?? {});
-    return {
+    return withWrittenNames(given.parsed, {
       columns,
       rows: rows.map((row) => columns.map((name) => row[name] ?? null)),
       rowsAffected: returning ? rows.length : 0,
       lastInsertId: 0,
-    };
+    });
   }
 
   /** The rows of a query, fetched one at a time. */
@@ -96,7 +105,8 @@ export class SqliteHandle {
     const columns = await this.columnsOf(statement, options);
     if (columns.length === 0) return;
     const exact = statement.with(withExactIntegers(statement.sql, columns));
-    for await (const row of this.steps(exact, options)) yield toExactRow(row, columns);
+    const names = columns.map((name) => writtenName(given.parsed, name));
+    for await (const row of this.steps(exact, options)) yield toExactRow(row, columns, names);
   }
 
   /** Waits for the running statement, then closes. Never rejects. */
@@ -118,32 +128,23 @@ export class SqliteHandle {
 
   private async write(
     statement: BoundStatement,
-    isInsert: boolean,
+    parsed: Statement,
     options: SqlCallOptions,
   ): Promise<SqlResult> {
-    const { lastID, changes } = await this.call<{ lastID: number; changes: number }>(
-      options,
-      (finish) =>
-        this.db.run(statement.sql, statement.parameters, function onRun(error) {
-          finish(error, error ? undefined : { lastID: this.lastID, changes: this.changes });
-        }),
+    // Ignore the caller's timeout and signal, because the write may be committed when the query runs.
+    const query = (sql: string): Promise<Sqlite3Row[]> => this.rows(new BoundStatement(sql), {});
+    const row = parsed.insert === 'upsert' ? await readLastRow(parsed, query) : undefined;
+    const before = { lastId: this.lastId, row };
+    this.lastId = undefined;
+    const result = await this.call<Sqlite3RunResult>(options, (finish) =>
+      this.db.run(statement.sql, statement.parameters, function onRun(error) {
+        finish(error, error ? undefined : { lastID: this.lastID, changes: this.changes });
+      }),
     );
-    const id = isInsert ? lastID : 0;
-    const lastInsertId = Number.isSafeInteger(id) ? id : await this.exactLastInsertId();
-    return { columns: [], rows: [], rowsAffected: changes, lastInsertId };
-  }
-
-  /**
-   * Ignores the caller's timeout and signal, and fails only with an unknown outcome, because the write may already be
-   * committed.
-   */
-  private async exactLastInsertId(): Promise<bigint> {
+    this.lastId = result.lastID;
     try {
-      const [row] = await this.rows(
-        new BoundStatement('SELECT CAST(last_insert_rowid() AS TEXT) AS id'),
-        {},
-      );
-      return BigInt(String(row?.['id']));
+      const lastInsertId = await addedRowId(parsed, result, before, query);
+      return { columns: [], rows: [], rowsAffected: result.changes, lastInsertId };
     } catch (error) {
       throw error instanceof Error ? outcomeUnknown(error, this.file) : error;
     }

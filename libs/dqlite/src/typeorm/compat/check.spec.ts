@@ -143,13 +143,10 @@ describe('the check of TypeORM behavior', () => {
     );
   });
 
-  it.each([
-    ['CREATE TABLE', 'createTableSql'],
-    ['CREATE INDEX', 'createIndexSql'],
-  ])('detects another form of %s', async (statement, method) => {
-    changeSchemaSql(method, statement, `${statement} IF NOT EXISTS`);
+  it('detects another form of the statements of a rebuild', async () => {
+    changeSchemaSql('createTableSql', 'CREATE TABLE', 'CREATE TEMP TABLE');
     await expect(checkBehavior()).rejects.toEqual(
-      incompatible(`the ${statement} statement of AbstractSqliteQueryRunner`),
+      incompatible('the statements of AbstractSqliteQueryRunner.recreateTable()'),
     );
   });
 

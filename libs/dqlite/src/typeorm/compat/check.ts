@@ -36,7 +36,7 @@ import { NOW } from '../column-types.js';
 import { adjustWrite } from './built-writes.js';
 import { FIND_METHODS } from './find-methods.js';
 import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
-import { columnProbe } from './schema-probes.js';
+import { COPY } from './table-rebuild.js';
 
 /**
  * TypeORM selects drivers and SQL dialects by name, and has no way to register another. These options select SQLite. The
@@ -89,7 +89,15 @@ export const REQUIRED_METHODS: readonly (readonly [
   [
     'AbstractSqliteQueryRunner',
     AbstractSqliteQueryRunner.prototype,
-    ['buildCreateColumnSql', 'hasColumn', 'hasTable', 'loadTables'],
+    [
+      'buildCreateColumnSql',
+      'createIndexSql',
+      'createTableSql',
+      'hasColumn',
+      'hasTable',
+      'loadTables',
+      'recreateTable',
+    ],
   ],
   [
     'SelectQueryBuilder',
@@ -188,7 +196,7 @@ export async function checkBehavior(): Promise<void> {
     checkLoader(dataSource);
     await checkUpdate(dataSource);
     await checkSynchronousBuilds(dataSource);
-    await checkSchemaStatements(dataSource.driver.createQueryRunner('master'));
+    await checkRebuild(dataSource.driver.createQueryRunner('master'));
   } catch (error) {
     if (isDqliteError(error, 'INCOMPATIBLE_DEPENDENCY')) throw error;
     throw incompatible('building SQLite statements without a connection', error);
@@ -340,7 +348,7 @@ async function checkUpdate(dataSource: DataSource): Promise<void> {
   );
   const adjusted = adjustWrite(String(sql), dataSource.entityMetadatas);
   requireApi(
-    adjusted.includes('`count` = :orm_param_') && adjusted.includes(`\`updated\` = ${NOW}`),
+    adjusted.includes('"count" = :orm_param_') && adjusted.includes(`"updated" = ${NOW}`),
     'the SQL of UpdateQueryBuilder',
   );
 }
@@ -366,28 +374,16 @@ async function checkSynchronousBuilds(dataSource: DataSource): Promise<void> {
   requireApi(isSynchronous, 'the synchronous start of QueryBuilder.execute()');
 }
 
-/** Each statement names the column `missing`, so `columnProbe()` must recognize it and return a probe for that column. */
-async function checkSchemaStatements(runner: QueryRunner): Promise<void> {
-  const table = new Table({
-    name: SAMPLE,
-    columns: [{ name: 'id', type: 'integer' }],
-    uniques: [{ name: 'unique', columnNames: ['missing'] }],
-    indices: [{ name: 'index', columnNames: ['missing'] }],
-  });
-  const outdated = new Table({ name: SAMPLE, columns: [{ name: 'missing', type: 'integer' }] });
+/** `table-rebuild.ts` recognizes the statements of a rebuild by their form. */
+async function checkRebuild(runner: QueryRunner): Promise<void> {
+  const table = new Table({ name: SAMPLE, columns: [{ name: 'id', type: 'integer' }] });
   runner.enableSqlMemory();
-  await runner.createTable(table);
-  await runner.addColumn(outdated, new TableColumn({ name: 'added', type: 'integer' }));
-
-  const probed = runner
-    .getMemorySql()
-    .upQueries.filter(({ query }) => columnProbe(query)?.includes('`missing`'));
-  for (const statement of ['CREATE TABLE', 'CREATE INDEX', 'INSERT INTO']) {
-    requireApi(
-      probed.some(({ query }) => query.startsWith(statement)),
-      `the ${statement} statement of AbstractSqliteQueryRunner`,
-    );
-  }
+  await runner.addColumn(table, new TableColumn({ name: 'added', type: 'integer' }));
+  const [create, copy] = runner.getMemorySql().upQueries.map(({ query }) => query);
+  requireApi(
+    create?.startsWith('CREATE TABLE') === true && COPY.test(copy ?? ''),
+    'the statements of AbstractSqliteQueryRunner.recreateTable()',
+  );
 }
 
 function requireFields(owner: string, target: object, fields: readonly string[]): void {

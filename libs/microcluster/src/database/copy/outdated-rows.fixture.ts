@@ -16,6 +16,11 @@ export function redefine(before: string, after: string): string[] {
   ];
 }
 
+/** Stores rows under an earlier expression. The definition ends as it began, or the commit would check the rows. */
+function insertAs(earlier: string, current: string, insert: string): string[] {
+  return [...redefine(current, earlier), insert, ...redefine(earlier, current)];
+}
+
 const partlyIndexed = (module: string): OutdatedRows => ({
   name: `a partly filled ${module} table`,
   statements: [
@@ -56,9 +61,8 @@ export const OUTDATED_ROWS: readonly OutdatedRows[] = [
   {
     name: 'a row that no longer satisfies a CHECK',
     statements: [
-      'CREATE TABLE t (net, gross, CHECK (gross = net * 2))',
-      'INSERT INTO t VALUES (1, 2)',
-      ...redefine('net * 2', 'net * 3'),
+      'CREATE TABLE t (net, gross, CHECK (gross = net * 3))',
+      ...insertAs('net * 2', 'net * 3', 'INSERT INTO t VALUES (1, 2)'),
     ],
     query: 'SELECT * FROM t',
     rows: [[1, 2]],
@@ -66,9 +70,8 @@ export const OUTDATED_ROWS: readonly OutdatedRows[] = [
   {
     name: 'a required virtual column that has become NULL',
     statements: [
-      'CREATE TABLE t (net, gross NOT NULL AS (net * 2))',
-      'INSERT INTO t VALUES (1)',
-      ...redefine('net * 2', 'net / 0'),
+      'CREATE TABLE t (net, gross NOT NULL AS (net / 0))',
+      ...insertAs('net * 2', 'net / 0', 'INSERT INTO t VALUES (1)'),
     ],
     query: 'SELECT * FROM t',
     rows: [[1, null]],
@@ -77,10 +80,9 @@ export const OUTDATED_ROWS: readonly OutdatedRows[] = [
     name: 'outdated indexes on expressions',
     statements: [
       'CREATE TABLE t (net)',
-      'CREATE INDEX whole ON t (net * 2)',
-      'CREATE INDEX part ON t (net) WHERE net * 2 = 3',
-      'INSERT INTO t VALUES (1)',
-      ...redefine('net * 2', 'net * 3'),
+      'CREATE INDEX whole ON t (net * 3)',
+      'CREATE INDEX part ON t (net) WHERE net * 3 = 3',
+      ...insertAs('net * 2', 'net * 3', 'INSERT INTO t VALUES (1)'),
     ],
     query:
       'SELECT a.net FROM t a INDEXED BY whole WHERE a.net * 3 = 3 UNION ALL SELECT net FROM t INDEXED BY part WHERE net * 3 = 3',

@@ -9,13 +9,31 @@ import { foldName } from '../sql/sql-literals.js';
 const TABLE = "type = 'table' AND name = ? COLLATE NOCASE";
 
 /** Runs `work` while the connection evaluates no CHECK constraint. */
-export async function ignoringChecks<T>(
+export function ignoringChecks<T>(
   connection: AnyConnection,
   options: CallOptions,
   work: () => Promise<T>,
 ): Promise<T> {
-  const set = (value: string) =>
-    connection.run(`PRAGMA ignore_check_constraints = ${value}`, [], options);
+  return withPragma('ignore_check_constraints', connection, options, work);
+}
+
+/** Creates an object from its stored definition. Only `writable_schema` accepts one that has a string in double quotes. */
+export async function createAsStored(
+  connection: AnyConnection,
+  sql: string,
+  options: CallOptions,
+): Promise<void> {
+  const create = (): Promise<unknown> => connection.run(sql, [], options);
+  await (sql.includes('"') ? withPragma('writable_schema', connection, options, create) : create());
+}
+
+async function withPragma<T>(
+  name: string,
+  connection: AnyConnection,
+  options: CallOptions,
+  work: () => Promise<T>,
+): Promise<T> {
+  const set = (value: string) => connection.run(`PRAGMA ${name} = ${value}`, [], options);
   await set('ON');
   const result = await work().catch(async (error: unknown) => {
     // Ignore this failure. The connection may be the cause of the original error, which must not be replaced.

@@ -14,7 +14,7 @@ import {
   type TableValues,
 } from './contents.js';
 import { hasSequences, schemaObjects } from './read-contents.js';
-import { ignoringChecks, unlockGeneratedColumns } from './stored-rows.js';
+import { createAsStored, ignoringChecks, unlockGeneratedColumns } from './stored-rows.js';
 import { isVirtualTable } from './virtual-tables.js';
 
 /** A number of parameters that every dqlite server accepts. */
@@ -143,7 +143,7 @@ async function create(
   const statements = splitStatements(sql);
   const [word, ...rest] = statements[0]?.opening ?? [];
   const isOne = statements.length === 1 && word === 'CREATE' && rest.includes(type.toUpperCase());
-  if (isOne) await connection.run(sql, [], options);
+  if (isOne) await createAsStored(connection, sql, options);
   // `isWanted` saw only the names in the record, so verify that the statement created exactly that object.
   if (!isOne || !(await isPresent(connection, object, options))) {
     const reason = `The statement for the ${type} "${name}" does not create that object`;

@@ -12,7 +12,7 @@ import { FeaturesTable } from '../tables/features-table.js';
 import { TABLE_REGISTRY } from '../tables/table-registry.js';
 import type { SchemaObject } from '../copy/contents.js';
 import { schemaObjects } from '../copy/read-contents.js';
-import { ignoringChecks } from '../copy/stored-rows.js';
+import { createAsStored, ignoringChecks } from '../copy/stored-rows.js';
 import { MEMBERS, readMemberKeys, type MemberKeys } from './member-keys.js';
 import { OrphanedRows, type Executor, type Orphans } from './orphaned-rows.js';
 import {
@@ -66,7 +66,7 @@ export async function matchMembers(
   const triggers = objects.filter(({ type, table }) => type === 'trigger' && isCopied(table));
   const enableOnly = async (enabled: readonly SchemaObject[]): Promise<void> => {
     for (const { name } of triggers) await sql.execute(`DROP TRIGGER IF EXISTS ${quoteName(name)}`);
-    for (const trigger of enabled) await sql.execute(trigger.sql);
+    for (const trigger of enabled) await createAsStored(connection, trigger.sql, options);
   };
   const registry = TABLE_REGISTRY.with(await new FeaturesTable(sql).schemas());
   const { forOrphans, forKeys } = selectTriggers(triggers, objects, registry);

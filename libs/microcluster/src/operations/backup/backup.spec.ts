@@ -412,7 +412,8 @@ describe.each(ENGINES)('an untrusted backup on $name', ({ open }) => {
   const forgeFile: Forge = async (object) => {
     const { type = 'trigger', name = 'x', table = 'items', sql } = object;
     await backUp(database);
-    await alterBackup(file, database.engine.name, async (connection) => {
+    // Open the file directly, because the embedded engine would not commit an invalid schema.
+    await alterBackup(file, 'dqlite', async (connection) => {
       const harmless = {
         trigger: `CREATE TRIGGER ${name} AFTER INSERT ON items BEGIN SELECT 1; END`,
         view: `CREATE VIEW ${name} AS SELECT 1`,

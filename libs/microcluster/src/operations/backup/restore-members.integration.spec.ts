@@ -186,6 +186,20 @@ describe.each(ENGINES)('the members of a backup on $name', ({ open }) => {
     expect(await select('SELECT * FROM history')).toEqual([['a']]);
   });
 
+  it('keeps the checks, indexes, views and triggers that have strings in double quotes', async () => {
+    const SCHEMA =
+      "SELECT sql FROM sqlite_master WHERE tbl_name IN ('t', 'history', 'v') ORDER BY name";
+    await backUp(`${SETTINGS} PRAGMA writable_schema = ON;
+      CREATE TABLE history (event CHECK (event <> "forbidden"));
+      CREATE INDEX deletions ON history (event) WHERE event = "deleted";
+      CREATE VIEW v AS SELECT event, "old" AS age FROM history;
+      CREATE TRIGGER deleted AFTER DELETE ON t BEGIN INSERT INTO history VALUES ("deleted"); END`);
+    const schema = await select(SCHEMA);
+    await restoreOn('c', 'b');
+    expect(await select(SCHEMA)).toEqual(schema);
+    expect(await select('SELECT * FROM v')).toEqual([['deleted', 'old']]);
+  });
+
   it('lets no trigger delete a row that the report omits', async () => {
     await backUp(`${SETTINGS} CREATE TABLE pools AS SELECT owner FROM t;
       CREATE TRIGGER deleted AFTER DELETE ON t BEGIN DELETE FROM pools WHERE owner = old.owner; END`);

@@ -228,7 +228,7 @@ describe('a handwritten list', () => {
     expect(await project.plan(notes())).toMatchObject({ differences: [], problems: [] });
   });
 
-  it("is followed through TypeORM's own rebuilds", async () => {
+  it("keeps its triggers through TypeORM's own rebuilds", async () => {
     using project = listOf([TRIGGER]);
     project.migrations.push(
       class Renames1700000000000 {
@@ -240,11 +240,7 @@ describe('a handwritten list', () => {
       },
     );
 
-    expect((await project.plan(notes())).problems).toEqual([
-      expect.stringContaining(
-        'Migration 3 (Renames1700000000000) drops the trigger "logged" in a rebuild',
-      ),
-    ]);
+    expect((await project.plan(notes())).problems).toEqual([]);
   });
 
   it('gets an error for a malformed property', async () => {

@@ -386,7 +386,7 @@ describe('a handwritten schema', () => {
 
       const plan = await project.plan(notes({ done }, author));
 
-      expect(plan.blockers.join()).toContain('view "legacy"');
+      expect(plan.blockers.join()).toMatch(/view "?legacy/i);
     },
   );
 });

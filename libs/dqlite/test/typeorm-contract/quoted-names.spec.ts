@@ -1,0 +1,195 @@
+/** Contract: an unknown name in double quotes is an error. `node:sqlite` is the reference, because it has that rule too. */
+import { DatabaseSync } from 'node:sqlite';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { startCluster } from '../../src/client/node.fixture.js';
+import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
+import { databasesOn, ENGINES } from './engines.fixture.js';
+
+const SETUP = [
+  'CREATE TABLE orders (id integer PRIMARY KEY, status text, "a ""b"" `c`" text, paid datetime)',
+  "INSERT INTO orders (status) VALUES ('paid'), ('paid'), ('draft')",
+  'CREATE TABLE history (status text)',
+];
+const MISSING = /no such column: state\b.*single quotes/;
+const STATE = `SELECT (SELECT group_concat(status) FROM orders) AS orders, group_concat(sql) AS schema FROM sqlite_master`;
+
+/** Each is valid with `status` in place of `state`. */
+const READS = [
+  'SELECT "state" FROM orders',
+  'SELECT ("state"), lower("state") COLLATE nocase, max("state") FROM "orders" "o"',
+  'SELECT *, upper( "state" ) FROM orders',
+  'SELECT * FROM (SELECT count("state"), "state" || \'`\' || "id" FROM orders)',
+  'SELECT id FROM orders WHERE id IS DISTINCT FROM "state"',
+  'SELECT id FROM orders ORDER BY "state"',
+  'SELECT count(*) AS n FROM orders GROUP BY id HAVING "state" <> \'\'',
+  'SELECT o.id FROM orders o JOIN orders p ON p.id = o.id WHERE EXISTS (SELECT "state" FROM history)',
+  'WITH "w" AS (SELECT "state" FROM orders) SELECT * FROM "w"',
+  'SELECT length("a ""b"" `c`"), length(`id`) + "id", "state" AS "x" FROM orders',
+];
+const WRITES = [
+  'DELETE FROM "orders" WHERE "state" <> \'paid\'',
+  'UPDATE "orders" SET "status" = "state"',
+  'INSERT INTO "history"("status") SELECT "state" FROM "orders"',
+  'INSERT INTO "history" ("status") VALUES ((SELECT "state" FROM orders))',
+  'INSERT INTO orders (id) VALUES (1) ON CONFLICT ("id") DO UPDATE SET "status" = "state"',
+  'DELETE FROM orders RETURNING upper("state")',
+];
+const DEFINITIONS = [
+  'CREATE TABLE t ("status" text CHECK ("state" <> \'\'))',
+  'CREATE TABLE t (status text, low text, CONSTRAINT "c" CHECK (CAST("low" AS "text") <= "state" COLLATE "nocase"))',
+  'CREATE TABLE t (status text, upper text AS (upper("state")) STORED)',
+  'CREATE TABLE t (status text, UNIQUE ("state"))',
+  'CREATE TABLE t AS SELECT "state", length("id") FROM orders',
+  'ALTER TABLE "orders" ADD COLUMN "n" text CHECK ("n" <> "state")',
+  'ALTER TABLE orders ADD n text AS (upper("state"))',
+  'CREATE UNIQUE INDEX "i" ON "orders" ("id", "state" DESC)',
+  'CREATE INDEX i ON orders (lower("state"))',
+  'CREATE INDEX i ON orders (id) WHERE "state" = \'paid\'',
+  'CREATE VIEW "v" ("a") AS SELECT "state" FROM "orders" -- a comment',
+  'CREATE TRIGGER g AFTER INSERT ON history BEGIN DELETE FROM orders WHERE "state" <> NEW."status"; END',
+  `CREATE TRIGGER g BEFORE UPDATE OF "status" ON "history" WHEN (SELECT max("state") FROM orders) = old.status
+   BEGIN SELECT RAISE(ABORT, "It is paid"); END`,
+  `CREATE TRIGGER g AFTER DELETE ON history BEGIN SELECT CASE WHEN OLD.status = '' THEN RAISE(IGNORE) END;
+   INSERT INTO history SELECT "state" FROM orders; END`,
+];
+
+const corrected = (sql: string) => sql.replaceAll('"state"', '"status"');
+
+function onReference(sql: string) {
+  using reference = new DatabaseSync(':memory:');
+  for (const statement of SETUP) reference.exec(statement);
+  return reference
+    .prepare(sql)
+    .all()
+    .map((row) => ({ ...row }));
+}
+
+describe.each(ENGINES)('a name in double quotes on $name', (engine) => {
+  const databases = databasesOn(engine);
+  let db: DqliteDataSource;
+
+  beforeEach(async () => {
+    db = await databases.open({});
+    for (const sql of SETUP) await db.query(sql);
+    return () => db.destroy();
+  });
+
+  async function stream(sql: string) {
+    await using runner = db.createQueryRunner();
+    return await (await runner.stream(sql)).toArray();
+  }
+
+  const storedText = async (name: string) =>
+    (await db.query('SELECT sql FROM sqlite_master WHERE name = ?', [name]))[0].sql;
+
+  it.each([...READS, ...WRITES])('must exist in %s', async (sql) => {
+    expect(() => onReference(sql)).toThrow('no such column');
+    const before = await db.query(STATE);
+
+    await expect(db.query(sql)).rejects.toThrow(MISSING);
+    await expect(db.transaction((manager) => manager.query(sql))).rejects.toThrow(MISSING);
+    await expect(db.batch([{ sql }])).rejects.toThrow(MISSING);
+
+    expect(await db.query(STATE)).toEqual(before);
+    await db.query(corrected(sql));
+  });
+
+  it.each(READS)('keeps the names of the result of %s', async (misspelled) => {
+    const sql = corrected(misspelled);
+    const expected = onReference(sql);
+
+    expect(await db.query(sql)).toEqual(expected);
+    expect(await db.query(sql)).toEqual(expected);
+    expect(await db.transaction((manager) => manager.query(sql))).toEqual(expected);
+    expect((await db.batch([{ sql }]))[0].records).toEqual(expected);
+    expect(await stream(sql)).toEqual(expected);
+    await expect(stream(misspelled)).rejects.toThrow(MISSING);
+  });
+
+  it('keeps the names of RETURNING', async () => {
+    const sql = 'DELETE FROM orders WHERE "id" = 1 RETURNING "id", upper("status")';
+    expect(await db.query(sql)).toEqual(onReference(sql));
+  });
+
+  it('must exist in the fragments of a query builder', async () => {
+    const builder = () => db.createQueryBuilder().select('o.id').from('orders', 'o');
+    await expect(builder().where(`"state" <> 'paid'`).getRawMany()).rejects.toThrow(MISSING);
+    await expect(builder().addSelect('"state"', 's').getRawMany()).rejects.toThrow(MISSING);
+    await expect(
+      db.createQueryBuilder().delete().from('orders').where(`"state" <> 'paid'`).execute(),
+    ).rejects.toThrow(MISSING);
+  });
+
+  it('must still exist when a prepared statement runs again', async () => {
+    const sql = `DELETE FROM orders WHERE "paid" = 'paid'`;
+    for (let run = 0; run < 3; run += 1) await db.query(sql);
+    await db.query('ALTER TABLE orders DROP COLUMN paid');
+    await expect(db.query(sql)).rejects.toThrow('no such column: paid');
+  });
+
+  it.each(DEFINITIONS)('must exist in %s', async (sql) => {
+    const before = await db.query(STATE);
+
+    await expect(db.query(sql)).rejects.toThrow(MISSING);
+    await db.transaction((manager) => expect(manager.query(sql)).rejects.toThrow(MISSING));
+
+    expect(await db.query(STATE)).toEqual(before);
+    await db.query(corrected(sql));
+    expect((await db.query(STATE))[0].schema.replace(SETUP[0]?.slice(0, -1), '')).not.toContain(
+      '`',
+    );
+  });
+
+  it('must exist when a view or a trigger is used, if it was created before its table', async () => {
+    await db.query(`CREATE VIEW v AS SELECT "state" FROM later`);
+    await db.query(
+      `CREATE TRIGGER g AFTER INSERT ON history BEGIN DELETE FROM later WHERE "state" <> 'paid'; END`,
+    );
+    await db.query('CREATE TABLE later (status text)');
+
+    await expect(db.query('SELECT * FROM v')).rejects.toThrow(MISSING);
+    await expect(db.query("INSERT INTO history VALUES ('')")).rejects.toThrow(MISSING);
+    await db.query('ALTER TABLE later ADD COLUMN state text');
+    expect(await db.query('SELECT * FROM v')).toEqual([]);
+  });
+
+  it('is a string in a default, as on the reference', async () => {
+    await db.query('CREATE TABLE t (status text DEFAULT "new")');
+    await db.query('INSERT INTO t DEFAULT VALUES');
+    expect(await db.query('SELECT * FROM t')).toEqual([{ status: 'new' }]);
+  });
+
+  it('stays a string in the definitions that were stored with writable_schema', async () => {
+    const definitions = {
+      t: 'CREATE TABLE t (status text CHECK (status <> "bad"))',
+      v: 'CREATE VIEW v AS SELECT "fixed" AS kind FROM t',
+      g: 'CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO history VALUES ("added"); END',
+    };
+    await using runner = db.createQueryRunner();
+    await runner.query('PRAGMA writable_schema = ON');
+    for (const sql of Object.values(definitions)) await runner.query(sql);
+    await runner.query('PRAGMA writable_schema = OFF');
+
+    await expect(runner.query('CREATE VIEW w AS SELECT "state"')).rejects.toThrow(MISSING);
+    await db.query('CREATE VIEW w AS SELECT "kind" FROM v');
+    await db.query("INSERT INTO t VALUES ('good')");
+    await expect(db.query("INSERT INTO t VALUES ('bad')")).rejects.toThrow('CHECK');
+    expect(await db.query('SELECT "kind", "status" FROM w, history')).toEqual([
+      { kind: 'fixed', status: 'added' },
+    ]);
+    for (const [name, sql] of Object.entries(definitions)) expect(await storedText(name)).toBe(sql);
+  });
+});
+
+it('rejects an unknown name in double quotes on the client without TypeORM', async () => {
+  await using cluster = await startCluster(1);
+  const client = cluster.client({ database: 'quoted', groupCommit: true });
+  await client.exec(SETUP.join(';'));
+
+  await expect(client.exec(`SELECT 1; ${WRITES[0]}`)).rejects.toThrow(MISSING);
+  await expect(client.exec(`${WRITES[0]}`)).rejects.toThrow(MISSING);
+  expect(await client.query('SELECT count("id") FROM orders')).toEqual({
+    columns: ['count("id")'],
+    rows: [[3]],
+  });
+});
