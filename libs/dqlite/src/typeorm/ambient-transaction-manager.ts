@@ -18,7 +18,10 @@ import { hasAutocommitted } from './compat/autocommit.js';
 import { whilePersisting } from './compat/hydrated-values.js';
 import { disableLocalReads } from './compat/schema-query-runner.js';
 import { asDqliteBuilder } from './compat/select-query-builder.js';
-import { skipTransactionIfSingleStatement } from './compat/single-statement-save.js';
+import {
+  needsTransaction,
+  skipTransactionIfSingleStatement,
+} from './compat/single-statement-save.js';
 import { AmbientTreeRepository } from './compat/unawaited-operations.js';
 import { consistencyOf, currentOptions, withSqlOptions } from './query-options.js';
 import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
@@ -107,7 +110,10 @@ export class AmbientTransactionManager extends EntityManager {
   }
 }
 
-/** Calls TypeORM's method. Unlike TypeORM's, `save()` skips the transaction if only one write is needed. */
+/**
+ * Calls TypeORM's method. Unlike TypeORM's, `save()` skips the transaction if only one write is needed, and several
+ * writes get a savepoint inside a transaction, because the caller may catch their error and commit.
+ */
 function persist<T>(
   manager: EntityManager,
   method: 'save' | 'remove' | 'softRemove' | 'recover',
@@ -118,9 +124,15 @@ function persist<T>(
     sharingCommit(manager, (bound) =>
       afterQueuedWrites(dataSource.driver, bound.queryRunner, () => {
         disableLocalReads(bound.queryRunner);
+        const call = (given: readonly unknown[]): Promise<T> =>
+          Reflect.apply(EntityManager.prototype[method], bound, given);
+        const runner = bound.queryRunner;
+        const isNested = runner instanceof TransactionalQueryRunner && runner.isTransactionActive;
+        if (isNested && needsTransaction(dataSource, method, args))
+          return runner.atomically(() => call(args));
         const actual =
           method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
-        const saving: Promise<T> = Reflect.apply(EntityManager.prototype[method], bound, actual);
+        const saving = call(actual);
         // On the application's runner, the committed write could belong to a concurrent call.
         const own = actual === args || queryRunner ? undefined : bound.queryRunner;
         if (own === undefined) return saving;

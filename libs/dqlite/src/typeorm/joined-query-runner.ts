@@ -1,7 +1,9 @@
 /** A query runner that joins another runner's transaction. */
+import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError } from '../errors/index.js';
 import type { EngineDriver } from './compat/schema-query-runner.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
+import { portedFrom } from './ported/ported-from.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';
 
@@ -22,6 +24,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
   }
 
   override async transaction<T>(work: TransactionWork<T>, call: TransactionCall): Promise<T> {
+    if (!call.isDedicated) this.rejectIndependentTransaction();
     this.runningTransactions += 1;
     try {
       return await super.transaction(work, call);
@@ -29,6 +32,24 @@ export class JoinedQueryRunner extends PooledQueryRunner {
       this.runningTransactions -= 1;
       if (this.isReleaseDeferred) await this.release();
     }
+  }
+
+  override async startTransaction(isolationLevel?: IsolationLevel): Promise<void> {
+    this.rejectIndependentTransaction();
+    return super.startTransaction(isolationLevel);
+  }
+
+  /**
+   * On the original database, a new runner has its own connection, so its commit outlasts the enclosing transaction.
+   * That does not apply in a callback or a subscriber that has received this runner, where it is in a transaction too.
+   */
+  private rejectIndependentTransaction(): void {
+    if (portedFrom(this.dataSource) === undefined || this.currentScope()?.runner === this) return;
+    throw new DqliteError('STATEMENT_REFUSED', {
+      statement: 'The transaction of a new query runner',
+      reason:
+        "it is inside another transaction, and would be rolled back with it even after its own commit. Run it after that transaction has ended, or nest it with the callback's manager.transaction()",
+    });
   }
 
   /** Rolls back any savepoint that this runner has left open. The connection stays with its owner. */

@@ -20,15 +20,50 @@ export function skipTransactionIfSingleStatement(
   dataSource: DataSource,
   args: readonly unknown[],
 ): readonly unknown[] {
+  const call = parseCall(args);
+  if (!isSingleWrite(dataSource, 'save', call)) return args;
+  const { target, entity, options } = call;
+  const settings = { transaction: false, ...options };
+  return target === undefined ? [entity, settings] : [target, entity, settings];
+}
+
+/** Whether a call of `save()`, `remove()` or a similar method may fail after it has written. An explicit option wins. */
+export function needsTransaction(
+  dataSource: DataSource,
+  method: string,
+  args: readonly unknown[],
+): boolean {
+  const call = parseCall(args);
+  return call.options['transaction'] !== false && !isSingleWrite(dataSource, method, call);
+}
+
+interface Call {
+  readonly target: EntityTarget<ObjectLiteral> | undefined;
+  readonly entity: unknown;
+  readonly options: ObjectLiteral;
+}
+
+function parseCall(args: readonly unknown[]): Call {
   const target = args.length > 1 && isTarget(args[0]) ? args[0] : undefined;
   const [entity, options] = target === undefined ? args : args.slice(1);
-  if (!isEntity(entity) || dataSource.subscribers.length > 0) return args;
+  return { target, entity, options: isEntity(options) ? options : {} };
+}
+
+function isSingleWrite(dataSource: DataSource, method: string, { target, entity }: Call): boolean {
+  if (!isEntity(entity) || dataSource.subscribers.length > 0) return false;
   const type = target ?? entity.constructor;
-  if (!dataSource.hasMetadata(type)) return args;
+  if (!dataSource.hasMetadata(type)) return false;
   const metadata = dataSource.getMetadata(type).findInheritanceMetadata(entity);
-  if (!isSingleStatement(metadata, entity)) return args;
-  const settings = { transaction: false, ...(isEntity(options) ? options : {}) };
-  return target === undefined ? [entity, settings] : [target, entity, settings];
+  return (
+    isSingleStatement(metadata, entity) &&
+    (method === 'save' || !metadata.relations.some(followsRemoval))
+  );
+}
+
+/** A removal also deletes the rows of a junction table that the entity has not loaded. */
+function followsRemoval(relation: RelationMetadata): boolean {
+  const { isManyToMany, isCascadeRemove, isCascadeSoftRemove, isCascadeRecover } = relation;
+  return isManyToMany || isCascadeRemove || isCascadeSoftRemove || isCascadeRecover;
 }
 
 /** The read of dates, versions and defaults does not count, because the engine runs it atomically with the write. */
