@@ -34,3 +34,12 @@ it.each([
 it('rejects a statement that creates nothing', async () => {
   await expect(compare(ACTUAL, 'DROP TABLE t')).rejects.toThrow('needs CREATE statements');
 });
+
+it('accepts a string in either kind of quotes, but no other string', async () => {
+  const table = (value: string, allowed: string) =>
+    `CREATE TABLE t (kind text DEFAULT ${value} CHECK (kind IN (${allowed})), "new" text)`;
+  await compare(table('"New"', `'New', 'new'`), table("'New'", '"New", "new"'));
+  await expect(compare(table("'Old'", "'Old'"), table("'old'", "'Old'"))).rejects.toThrow(
+    'the column "t"."kind" has changed',
+  );
+});

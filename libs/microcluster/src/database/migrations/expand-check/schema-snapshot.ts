@@ -63,10 +63,14 @@ export async function readSchemaSnapshot(
   db: Queryable,
   previous?: SchemaSnapshot,
 ): Promise<SchemaSnapshot> {
+  return snapshotOf(await readObjects(db), previous);
+}
+
+export async function readObjects(db: Queryable): Promise<SchemaObject[]> {
   const rows = await db.query(
     `SELECT type, name, tbl_name AS "table", sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*' ORDER BY name`,
   );
-  return snapshotOf(parseObjects(rows), previous);
+  return parseObjects(rows);
 }
 
 /** @param rows those of `sqlite_master`, with `tbl_name` as `table` */
