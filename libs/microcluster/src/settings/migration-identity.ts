@@ -10,8 +10,10 @@ export const identitySchema = z.object({
   name: z.string(),
   /** Never changes: the timestamp of a class, or the name from `namedMigration()`. */
   id: z.string().optional(),
-  /** Of the source text. */
+  /** Of the source text. A build may change it, for example by inlining a constant. */
   checksum: z.string().optional(),
+  /** The checksum of the SQL with which a function without an id began when it was applied. Absent up to 0.6. */
+  statements: z.string().optional(),
 });
 export type MigrationIdentity = z.output<typeof identitySchema>;
 
@@ -53,18 +55,32 @@ export function timestampOf(name: string): string | undefined {
   return /\d{13}$/.exec(name)?.[0];
 }
 
+/** A bundler appends a suffix such as `$1` to a name that several modules declare, and renumbers it in each build. */
+export function withoutSuffixes(text: string): string {
+  return text.replaceAll(/(?<=\w)\$\d+\b/g, '');
+}
+
 export function identityOf(marked: ExternalUpdate): MigrationIdentity {
   const migration = withoutMark(marked);
-  const name = migrationName(migration);
-  const isClass = isMigrationClass(migration);
   const stableName = stableNames.get(migration);
-  const id = (isClass || stableName ? timestampOf(name) : undefined) ?? stableName;
-  // Omit what compilers and formatters change: the function's name, comments, white space and punctuation.
-  const code = String(isClass ? migration.prototype.up : migration)
-    .replace(/^(?:async\b)?\s*(?:function\b)?[\s\w$]*(?=\()/, '')
-    .replaceAll(/\/\*[^]*?\*\/|\s\/\/.*|=>|\[native code]|[\s'"`\\;,(){}]/g, '');
-  const checksum = createHash('sha256').update(code).digest('hex').slice(0, 16);
-  return { name, ...(id && { id }), ...(code && { checksum }) };
+  const name = stableName ?? withoutSuffixes(migrationName(migration));
+  const id =
+    (isMigrationClass(migration) || stableName ? timestampOf(name) : undefined) ?? stableName;
+  const checksum = checksumOf(withoutSuffixes(sourceOf(migration)));
+  return { name, ...(id && { id }), ...(checksum && { checksum }) };
+}
+
+/** The code that runs, without the function's name. */
+export function sourceOf(marked: ExternalUpdate): string {
+  const migration = withoutMark(marked);
+  const source = String(isMigrationClass(migration) ? migration.prototype.up : migration);
+  return source.replace(/^(?:async\b)?\s*(?:function\b)?[\s\w$]*(?=\()/, '');
+}
+
+/** Ignores comments, white space, punctuation and quotes. Undefined if nothing else is left. */
+export function checksumOf(text: string): string | undefined {
+  const code = text.replaceAll(/\/\*[^]*?\*\/|\s\/\/.*|=>|\[native code]|[\s'"`\\;,(){}]/g, '');
+  return code === '' ? undefined : createHash('sha256').update(code).digest('hex').slice(0, 16);
 }
 
 export function isMigrationClass(update: ExternalUpdate): update is new () => MigrationInterface {

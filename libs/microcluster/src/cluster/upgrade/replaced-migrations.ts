@@ -21,7 +21,7 @@ import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import type { Expansion } from '../../database/tables/compatibility-table.js';
 import { errorMessage } from '../../errors/causes.js';
-import { migrationName, timestampOf } from '../../settings/migration-identity.js';
+import { migrationName, timestampOf, withoutSuffixes } from '../../settings/migration-identity.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { withScratchDirectory } from '../../state/wipe.js';
@@ -54,7 +54,7 @@ export async function rejectReplacedMigrations(
   });
   for (const [owner, migrations] of migrator.lists) {
     const applied = histories.get(owner)?.slice(0, schemaOf(state, owner).applied) ?? [];
-    rejectMisplaced(owner, applied, migrations);
+    await rejectMisplaced(owner, applied, migrations);
   }
   const checked: Expansion[] = [];
   for (const expansion of state.expansions) {
@@ -63,7 +63,7 @@ export async function rejectReplacedMigrations(
     if (migration === undefined || version > schemaOf(state, owner).applied) continue;
     if (!hasOlder(state.members, owner, new Map([[owner, version]]))) continue;
     const own = migrationName(migration);
-    if (name !== '' && own !== '' && (timestampOf(name) ?? name) !== (timestampOf(own) ?? own)) {
+    if (name !== '' && own !== '' && lastingPart(name) !== lastingPart(own)) {
       throw replaced(
         expansion,
         `the database has ${name} as migration ${version}, but this release has ${own}`,
@@ -78,6 +78,12 @@ export async function rejectReplacedMigrations(
     deps.args.logger.warn({ event: 'schema-trial-skipped', reason: errorMessage(error) });
   });
   if (failure !== undefined) throw failure;
+}
+
+/** The part of a name that survives a build, and the renaming of a class. */
+function lastingPart(name: string): string {
+  const declared = withoutSuffixes(name);
+  return timestampOf(declared) ?? declared;
 }
 
 /** Runs the migrations on an empty database, and looks for an object that they create and that the cluster lacks. */

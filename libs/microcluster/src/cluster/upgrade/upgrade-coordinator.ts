@@ -46,7 +46,7 @@ import type { SqlExecutor } from '../../settings/schema-update.js';
 import { recoveryDigestFile } from '../../state/recovery-digest.js';
 import { awaitUpgrade } from './await-upgrade.js';
 import { FailedMigrations } from './failed-migrations.js';
-import { Migrator, RETRY_OPTIONS } from './migrator.js';
+import { Migrator, RETRY_OPTIONS, type MigrationLists } from './migrator.js';
 import {
   dueContracts,
   isOrdinaryRestart,
@@ -116,6 +116,10 @@ export class UpgradeCoordinator implements MarkedRelease {
   /** The versions of this release's features. */
   get featureVersions(): FeatureVersions {
     return this.features.versions;
+  }
+
+  get migrationLists(): MigrationLists {
+    return this.migrator.lists;
   }
 
   /** Creates the schema of a new database, without comparing releases. */

@@ -156,7 +156,8 @@ export class BackupEndpoints {
   }
 
   private versions(): ReleaseVersions {
-    return { ...this.upgrades.versions, features: this.upgrades.featureVersions };
+    const { versions, featureVersions, migrationLists } = this.upgrades;
+    return { ...versions, features: featureVersions, migrations: migrationLists };
   }
 
   private async withUpload<T>(

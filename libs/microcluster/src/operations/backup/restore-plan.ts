@@ -1,10 +1,13 @@
 /** Decides whether a backup fits the cluster, and what restoring it replaces. It changes nothing. */
 import type { SqlEngine } from '@microcluster/dqlite';
+import type { MigrationLists } from '../../cluster/upgrade/migrator.js';
 import { describeVersion } from '../../cluster/upgrade/plan-upgrade.js';
 import type { SchemaObject } from '../../database/copy/contents.js';
 import {
   findMisplaced,
+  findMisplacedIn,
   migrationHistories,
+  withoutBuildDetails,
   type MigrationHistory,
 } from '../../database/migrations/apply/migration-order.js';
 import type { CopiedRows } from '../../database/member-rows/match-members.js';
@@ -36,8 +39,11 @@ import { planFeatures, type FeaturePlan } from './restore-features.js';
 import { requireUsableSchema } from './restore-versions.js';
 import { verifyBackup } from './verify-backup.js';
 
-/** This release's schema versions, and those of its features. */
-export type ReleaseVersions = SchemaVersions & { readonly features?: FeatureVersions };
+/** This release's schema versions, those of its features, and the migrations that they count. */
+export type ReleaseVersions = SchemaVersions & {
+  readonly features?: FeatureVersions;
+  readonly migrations?: MigrationLists;
+};
 
 export interface InspectedBackup extends BackupSchema {
   readonly header: BackupHeader;
@@ -80,7 +86,7 @@ export async function planRestore(
 ): Promise<RestorePlan> {
   const executor = executorOn(connection, options);
   const histories = await migrationHistories(executor);
-  rejectOtherHistory(backup, APPLICATION, backup.header.schema.external, histories);
+  await rejectOtherHistory(backup, APPLICATION, backup.header.schema.external, histories, versions);
   rejectNewerFramework(backup, versions);
   const features = planFeatures(
     await new FeaturesTable(executor).schemas(),
@@ -89,7 +95,7 @@ export async function planRestore(
   const inBackup = new Map([[APPLICATION, backup.header.schema.external]]);
   for (const { name } of features.dropped) inBackup.set(name, 0);
   for (const { name, version } of features.restored) {
-    rejectOtherHistory(backup, name, version, histories);
+    await rejectOtherHistory(backup, name, version, histories, versions);
     inBackup.set(name, version);
   }
   const local = new Map(versions.features).set(APPLICATION, versions.external);
@@ -156,24 +162,28 @@ function tableNames(objects: readonly SchemaObject[]): string[] {
   return objects.filter(({ type }) => type === 'table').map(({ name }) => name);
 }
 
-function rejectOtherHistory(
+async function rejectOtherHistory(
   { header, histories, source }: InspectedBackup,
   owner: string,
   version: number,
   clusterHistories: ReadonlyMap<string, MigrationHistory>,
-): void {
+  { migrations }: ReleaseVersions,
+): Promise<void> {
   const inCluster = clusterHistories.get(owner) ?? [];
   const applied = histories.get(owner)?.slice(0, version) ?? [];
   const name = owner === APPLICATION ? header.firstUpdate : undefined;
   if (name !== undefined && version > 0) applied[0] ??= { name, id: timestampOf(name) };
-  const { index, movedTo } = findMisplaced(applied, inCluster) ?? {};
+  const { index, movedTo } =
+    findMisplaced(withoutBuildDetails(applied), withoutBuildDetails(inCluster)) ??
+    (await findMisplacedIn(applied, migrations?.get(owner) ?? [])) ??
+    {};
   if (index === undefined) return;
   const migration =
     index === 0 && owner === APPLICATION ? 'first migration' : describeVersion(owner, index + 1);
   const theirs = `its ${migration} is ${applied[index]?.name || 'an unnamed function'}`;
   const reason =
     movedTo === undefined
-      ? `${source} is from another application: ${theirs}, but this cluster's is ${inCluster[index]?.name}. ` +
+      ? `${source} is from another application: ${theirs}, but this cluster's is ${inCluster[index]?.name ?? 'another one'}. ` +
         'Nothing was changed. Check that this is the right cluster'
       : `${source} has another order of migrations: ${theirs}, which is this cluster's migration ${movedTo + 1}. ` +
         'Nothing was changed. Restore it on a new cluster of the release that created it';

@@ -35,11 +35,12 @@ import { FeaturesTable, type StoredFeature } from '../../tables/features-table.j
 import { readSchemaVersions, recordSchemaVersion } from '../../tables/schema-versions.js';
 import { INTERNAL_MIGRATIONS, requireMigratable } from './core-schema.js';
 import { MigrationHooks } from './migration-hooks.js';
+import { OpeningStatements } from './migration-statements.js';
 import { withoutSchemaGuard } from './schema-guard.js';
 import type { OwnerVersions } from './schema-state.js';
 import { SchemaUpdateError } from './schema-update-error.js';
 import {
-  findMisplaced,
+  findMisplacedIn,
   migrationHistory,
   recordHistory,
   updatedHistory,
@@ -159,19 +160,19 @@ function isRecorded(history: MigrationHistory, migrations: readonly ExternalUpda
 }
 
 /** @throws SchemaUpdateError if the records of the applied migrations show that one would run twice or never */
-export function rejectMisplaced(
+export async function rejectMisplaced(
   owner: string,
   applied: MigrationHistory,
   migrations: readonly ExternalUpdate[],
-): void {
-  const list = migrations.map(identityOf);
-  const { index, movedTo } = findMisplaced(applied, list) ?? {};
+): Promise<void> {
+  const { index, movedTo } = (await findMisplacedIn(applied, migrations)) ?? {};
   if (index === undefined) return;
+  const list = migrations.map(identityOf);
   const [recorded, own] = [applied, list].map((it) => it[index]?.name || 'an unnamed function');
   const advice =
     movedTo === undefined
       ? `If both are the same migration, keep its name with namedMigration('${recorded}', migration). Also check that this is not the state directory of another application`
-      : `The applied migration is now migration ${movedTo + 1}. If that one only has the same name or code, rename or rewrite it`;
+      : `The applied migration is now migration ${movedTo + 1}. If that one only has the same name, code or SQL, change what they share`;
   const reason = `the database has ${recorded} as migration ${index + 1}, but this release has ${own}. ${ORDER_ADVICE}. ${advice}`;
   throw SchemaUpdateError.failed('external', index + 1, ownerLabel(owner), new Error(reason));
 }
@@ -210,7 +211,7 @@ async function applyFeatures(
   const applied = [];
   for (const feature of features) {
     const stored = schemas.find(({ name }) => name === feature.name);
-    rejectMisplaced(feature.name, stored?.history ?? [], feature.migrations);
+    await rejectMisplaced(feature.name, stored?.history ?? [], feature.migrations);
     if (isStored(feature, schemas)) continue;
     applied.push(...(await applyFeature(run, feature, stored)));
   }
@@ -240,14 +241,15 @@ async function applyFeature(
   if (applied > migrations.length) return [];
   await new DatabaseEpoch(session).create();
   const before = await tableNames(session);
-  for (const pending of missing) await applyOne(run, pending);
+  const statements = new Map<number, string | undefined>();
+  for (const pending of missing) statements.set(pending.version, await applyOne(run, pending));
   await new FeaturesTable(session).storeSchema({
     name,
     version: applied + missing.length,
     tables: (await tableNames(session)).filter((it) => owned.includes(it) || !before.includes(it)),
     restore,
     excludeFromBackup: [...excludeFromBackup],
-    history: updatedHistory(history, migrations, applied + missing.length),
+    history: updatedHistory(history, migrations, applied + missing.length, statements),
   });
   return missing.map(({ version }) => ({ name, version }));
 }
@@ -271,15 +273,16 @@ async function applyApplication(
   const { external: applied } = await readSchemaVersions(session);
   const missing = await missingMigrations(run, APPLICATION, migrations, applied);
   const history = (await migrationHistory(session)).slice(0, applied);
-  rejectMisplaced(APPLICATION, history, migrations);
+  await rejectMisplaced(APPLICATION, history, migrations);
+  const statements = new Map<number, string | undefined>();
   for (const pending of missing) {
-    await applyOne(run, pending);
+    statements.set(pending.version, await applyOne(run, pending));
     const record = () => recordSchemaVersion(session, 'external', pending.version, now);
     await (kindOf(pending.migration) === 'expand' ? withoutSchemaGuard(session, record) : record());
   }
   await recordHistory(
     session,
-    updatedHistory(history, migrations, applied + missing.length),
+    updatedHistory(history, migrations, applied + missing.length, statements),
     history,
   );
   return missing.map(({ version }) => version);
@@ -309,14 +312,24 @@ async function missingMigrations(
     .slice(applied, upTo === undefined ? undefined : (upTo.get(owner) ?? 0));
 }
 
-async function applyOne(run: Run, pending: PendingMigration): Promise<void> {
+/** @returns the checksum of a function's opening statements */
+async function applyOne(run: Run, pending: PendingMigration): Promise<string | undefined> {
   const { session, observe } = run;
   const { owner, version, migration } = pending;
   const label = [ownerLabel(owner), migration.name].filter((part) => part !== '').join(', ');
-  const apply = (): Promise<void> => observe(pending, () => execute(migration, session));
+  let statements: string | undefined;
+  const apply = (): Promise<void> =>
+    observe(pending, async () => {
+      const opening = new OpeningStatements();
+      await execute(migration, opening.observe(session));
+      statements = opening.checksum;
+    });
   await run.hooks.begin();
   try {
-    if (kindOf(migration) !== 'expand') return await run.guarded(apply);
+    if (kindOf(migration) !== 'expand') {
+      await run.guarded(apply);
+      return statements;
+    }
     const accepted = declarationOf(migration, 'acceptedConstraints');
     const before = await readSchemaSnapshot(session, run.schema);
     let falseClaim: string | undefined;
@@ -336,6 +349,7 @@ async function applyOne(run: Run, pending: PendingMigration): Promise<void> {
     } else {
       run.falseClaims.push(`Migration ${version} (${label}): ${falseClaim}`);
     }
+    return statements;
   } catch (cause) {
     throw SchemaUpdateError.failed('external', version, label, cause);
   }
