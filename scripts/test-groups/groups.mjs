@@ -46,6 +46,7 @@ export const GROUPS = {
       /\.fuzz\.spec\.ts$/,
       'libs/microcluster/test/simulation/',
       'test/bundle/command.',
+      'test/bundle/migration-check.',
       'test/conformance/',
       'test/console/smoke.',
       'test/golden/golden.',

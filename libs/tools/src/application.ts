@@ -20,10 +20,15 @@ const CLEANUP = 'read -r _; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
 
 const failureSchema = z.object({ error: z.string() });
 
+/** The application has not reached `MicroclusterModule`, so it has not read the request. */
+export class StartupError extends ToolError {}
+
 export interface ApplicationRequest {
   readonly body: object;
   /** Completes "before it had", such as `copied the data`. */
   readonly goal: string;
+  /** The file to run in place of the project's main file. */
+  readonly file?: string | undefined;
   /** Returns true if the message shows that the work has begun. From then on, only the signal limits the time. */
   readonly onMessage?: (message: unknown) => boolean;
 }
@@ -51,19 +56,21 @@ export async function askApplication(
   signal: AbortSignal,
 ): Promise<unknown> {
   const { main } = project.programs;
-  const { body, goal, onMessage } = request;
+  const { body, goal, file: entry = main, onMessage } = request;
   if (!existsSync(join(project.directory, main))) {
     throw new ToolError(
       `${main} does not exist. Build the project, or set "microcluster": { "main": "..." } in package.json.`,
     );
   }
   return withTemporaryFolder(async (directory) => {
-    await writeFile(join(directory, 'request.json'), JSON.stringify(body));
+    // The application deletes this file when it has read it.
+    const requestFile = join(directory, 'request.json');
+    await writeFile(requestFile, JSON.stringify(body));
     const output: string[] = [];
     const timeout = new AbortController();
     let hasBegun = false;
     setTimeout(() => hasBegun || timeout.abort(), TIMEOUT_MS).unref();
-    const child = new Child(process.execPath, ['--enable-source-maps', main], {
+    const child = new Child(process.execPath, ['--enable-source-maps', entry], {
       cwd: project.directory,
       env: {
         ...inheritedEnvironment(),
@@ -80,8 +87,10 @@ export async function askApplication(
       const outcome = timeout.signal.aborted
         ? `timed out after ${TIMEOUT_MS / 1_000} s`
         : description;
-      const summary = `${main} ${outcome} before it had ${goal}.${hasBegun ? '' : STARTUP_ADVICE}`;
-      throw new ToolError([summary, ...output].join('\n'));
+      const summary = `${main} ${outcome} before it had ${goal}.`;
+      throw existsSync(requestFile)
+        ? new StartupError([summary + STARTUP_ADVICE, ...output].join('\n'))
+        : new ToolError([summary, ...output].join('\n'));
     }
     const response: unknown = JSON.parse(await readFile(file, 'utf8'));
     const { data: failure } = failureSchema.safeParse(response);

@@ -107,6 +107,7 @@ export function createProgram(): Command {
     .option('--out <folder>', 'the output folder', 'bundle')
     .option('--node', 'include the running Node')
     .option('--no-build', 'do not run the build script first')
+    .option('--no-check', 'do not run "migration check"')
     .action(async (flags) => (await import('./commands/bundle.js')).run(flags));
 
   program
@@ -119,6 +120,7 @@ export function createProgram(): Command {
         .default('xz'),
     )
     .option('--no-build', 'do not run the build script first')
+    .option('--no-check', 'do not run "migration check"')
     .action(async (flags) => (await import('./commands/deb.js')).run(flags));
 
   return program;

@@ -31,10 +31,10 @@ export async function replaceFolder(
 }
 
 /** Provides an empty folder on the file system of `target`, and deletes it afterwards, also after a stop signal. */
-export async function withStagingFolder(
+export async function withStagingFolder<T>(
   target: string,
-  use: (staging: FileTree) => Promise<void>,
-): Promise<void> {
+  use: (staging: FileTree) => Promise<T>,
+): Promise<T> {
   await mkdir(dirname(target), { recursive: true });
   const root = await mkdtemp(join(await realpath(dirname(target)), `.${basename(target)}-`));
   const remove = (): void => rmSync(root, { recursive: true, force: true, maxRetries: 3 });
@@ -45,7 +45,7 @@ export async function withStagingFolder(
   for (const signal of SIGNALS) process.once(signal, onSignal);
   try {
     await chmod(root, EXECUTABLE);
-    await use(new FileTree(root));
+    return await use(new FileTree(root));
   } finally {
     remove();
     for (const signal of SIGNALS) process.off(signal, onSignal);

@@ -5,6 +5,7 @@ import type { Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
 import { assertEngineLoads } from './check-engine.js';
 import { assertImportsResolve } from './check-imports.js';
+import { checkMigrations } from './check-migrations.js';
 import { reasonToCopy } from './choose-form.js';
 import { copyEngine } from './engine-packages.js';
 import { EXECUTABLE, type FileTree } from './file-tree.js';
@@ -22,10 +23,11 @@ export interface BundleOptions {
   readonly project: Project;
   readonly settings: ShippingSettings;
   readonly includesNode: boolean;
+  readonly checksMigrations: boolean;
 }
 
 export async function writeBundle(bundle: FileTree, options: BundleOptions): Promise<void> {
-  const { project, settings, includesNode } = options;
+  const { project, settings, includesNode, checksMigrations } = options;
   const { name } = settings;
   const programs = await readPrograms(options);
   const { graph, dqlite } = programs;
@@ -41,6 +43,7 @@ export async function writeBundle(bundle: FileTree, options: BundleOptions): Pro
   const code = await (reason === undefined ? writeBundled : writeCopied)(bundle, programs);
   const engine = await copyEngine(bundle, dqlite);
   await assertEngineLoads(bundle, dqlite);
+  if (checksMigrations) await checkMigrations(project, bundle, code.main);
   if (includesNode) await copyNode(bundle);
   await bundle.write(`bin/${name}`, launcher(code.main, includesNode, name), EXECUTABLE);
   await bundle.write(`bin/${name}ctl`, launcher(code.cli, includesNode), EXECUTABLE);

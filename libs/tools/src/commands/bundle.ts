@@ -10,14 +10,15 @@ export interface BundleFlags {
   readonly out: string;
   readonly node?: boolean;
   readonly build: boolean;
+  readonly check: boolean;
 }
 
-export async function run({ out, node = false, build }: BundleFlags): Promise<void> {
+export async function run({ out, node = false, build, check }: BundleFlags): Promise<void> {
   const project = await readProject();
   if (build) buildProject(project);
   const settings = shippingSettings(project);
   await replaceFolder(resolve(out), (folder) =>
-    writeBundle(folder, { project, settings, includesNode: node }),
+    writeBundle(folder, { project, settings, includesNode: node, checksMigrations: check }),
   );
   const daemon = join(out, 'bin', settings.name);
   console.log(`Wrote ${daemon} and ${daemon}ctl`);

@@ -13,9 +13,10 @@ export interface DebFlags {
   readonly out: string;
   readonly compression: string;
   readonly build: boolean;
+  readonly check: boolean;
 }
 
-export async function run({ out, compression, build }: DebFlags): Promise<void> {
+export async function run({ out, compression, build, check }: DebFlags): Promise<void> {
   const project = await readProject();
   const metadata = packageMetadata(project.manifest, process.env['SOURCE_DATE_EPOCH']);
   const architecture = debianArchitecture();
@@ -24,7 +25,8 @@ export async function run({ out, compression, build }: DebFlags): Promise<void> 
   const settings = shippingSettings(project);
   const file = join(out, `${settings.name}_${metadata.version}_${architecture}.deb`);
   await withStagingFolder(resolve(file), async (workspace) => {
-    const root = await writePackage(workspace, { project, settings, metadata, architecture });
+    const options = { project, settings, metadata, architecture, checksMigrations: check };
+    const root = await writePackage(workspace, options);
     const archive = join(workspace.root, 'package.deb');
     await buildArchive(root, archive, { compression, date: metadata.date });
     await rename(archive, file);

@@ -36,19 +36,25 @@ export interface PackageOptions {
   readonly settings: ShippingSettings;
   readonly metadata: Metadata;
   readonly architecture: string;
+  readonly checksMigrations: boolean;
 }
 
 /** @returns the folder inside `workspace` from which dpkg-deb builds the package */
 export async function writePackage(
   workspace: FileTree,
-  { project, settings, metadata, architecture }: PackageOptions,
+  { project, settings, metadata, architecture, checksMigrations }: PackageOptions,
 ): Promise<FileTree> {
   const { name } = settings;
   const described = { ...metadata, name };
   const root = await workspace.folder(`debian/${name}`);
   // With one folder for each release, a daemon that is not stopped for an upgrade cannot load the new release's code.
   const bundle = `/usr/lib/${name}/${metadata.version}`;
-  await writeBundle(await root.folder(bundle.slice(1)), { project, settings, includesNode: true });
+  await writeBundle(await root.folder(bundle.slice(1)), {
+    project,
+    settings,
+    includesNode: true,
+    checksMigrations,
+  });
 
   const programs = await root.folder('usr/bin');
   await symlink(bundle.replace('/usr', '..') + `/bin/${name}`, join(programs.root, name));

@@ -54,11 +54,13 @@ export interface PlanRequest {
   readonly acceptConstraints?: boolean;
 }
 
+/** @param file runs in place of the project's main file */
 export async function requestPlan(
   project: Project,
   body: PlanRequest,
   signal: AbortSignal,
+  file?: string,
 ): Promise<MigrationPlan> {
   const goal = 'compared the entities with the migrations';
-  return planSchema.parse(await askApplication(project, { body, goal }, signal));
+  return planSchema.parse(await askApplication(project, { body, goal, file }, signal));
 }
