@@ -56,10 +56,9 @@ async function change(member: Daemon, program: string): Promise<void> {
   await untilReady(member);
 }
 
-async function expectOneRowInEachTable(member: Daemon): Promise<void> {
-  const query =
-    "SELECT 'rows=' || count(*) FROM (SELECT * FROM notes UNION ALL SELECT * FROM tags UNION ALL SELECT * FROM users)";
-  expect(await member.control('sql', query)).toContain('rows=3');
+function countRows(member: Daemon): Promise<string> {
+  const rows = 'SELECT * FROM notes UNION ALL SELECT * FROM tags UNION ALL SELECT * FROM users';
+  return member.control('sql', `SELECT 'rows=' || count(*) FROM (${rows})`);
 }
 
 describe.runIf(hasHistory)('bundles with unnamed migrations', { timeout: TIMEOUT_MS }, () => {
@@ -87,13 +86,13 @@ describe.runIf(hasHistory)('bundles with unnamed migrations', { timeout: TIMEOUT
     await change(c2, second);
     await change(c1, second);
     for (const member of [c1, c2, c3]) await change(member, third);
-    await expectOneRowInEachTable(c1);
+    expect(await countRows(c1)).toContain('rows=3');
 
     await using fresh = await DaemonCluster.form(1, { program: third });
     for (const member of [c1, fresh.member(1)]) {
       for (const backup of [old, recent]) {
         await member.control('restore', '--yes', backup);
-        await expectOneRowInEachTable(member);
+        expect(await countRows(member)).toContain('rows=3');
       }
       await change(member, second);
       await change(member, third);

@@ -225,6 +225,19 @@ describe.each(['the application', 'a feature'])('the migrations of %s', (owner) 
     expect(await price()).toBe(50_000);
   });
 
+  it('accept a suffix that a bundler adds to the name of an expand during its rollout', async () => {
+    const addCoupons = (name) => expand(compile(`async function ${name}(db) ${body('coupons')}`));
+    await form([Prices]);
+    await engine.run(
+      `INSERT INTO core_cluster_members (name, address, certificate, schema_internal, schema_external, heartbeat, role, api_extensions)
+         SELECT 'n2', 'n2', 'n2', schema_internal, schema_external, heartbeat, role, api_extensions FROM core_cluster_members`,
+    );
+    await gateOf([Prices]).pass('n2', never, () => expect.fail());
+    await start([Prices, addCoupons('addCoupons')]);
+    await start([Prices, addCoupons('addCoupons$1')]);
+    await expect(start([Prices, addCoupons('addOther')])).rejects.toThrow('has addCoupons as');
+  });
+
   it('accept the names that a minifier has reassigned', async () => {
     const minified = (name, step) =>
       compile(`function ${name}(${name}) { return ${name}.execute('${SQL[step]}') }`);

@@ -2,6 +2,7 @@
  * Identifies a migration function by the SQL that it runs, which no compiler or bundler changes. Only its opening
  * statements count, up to its first `query()`, because the later ones may depend on the data.
  */
+import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { checksumOf } from '../../../settings/migration-identity.js';
 import type { SchemaUpdate, SqlExecutor, SqlInput } from '../../../settings/schema-update.js';
@@ -67,7 +68,7 @@ async function probe(migration: SchemaUpdate): Promise<string | undefined> {
     execute: async () => (opening.isComplete ? suspend() : { affected: 0 }),
     query: suspend,
   });
-  timeLimit(PROBE_TIMEOUT_MS).addEventListener('abort', stop);
+  addAbortHandler(timeLimit(PROBE_TIMEOUT_MS), stop);
   void Promise.try(migration, executor).then(stop, stop);
   await stopped;
   return opening.checksum;
