@@ -29,7 +29,7 @@ const DIFFERENCES = {
       it,
       /not translated|computed value cannot be stored|JSON cannot hold BLOB|DATE\(\) computes/,
     ) ||
-      // These cause a warning.
+      // These run only with `allowDifferences`.
       (!it.ours.error &&
         (it.server === 'mysql'
           ? it.name.includes('s.document') && hasType(it, /String|char|text|blob|binary/)

@@ -133,6 +133,11 @@ export const DQLITE_ERRORS = {
   ),
   STATEMENT_REFUSED: entry('{statement} was not sent: {reason}', 'none', 'not-executed'),
   INVALID_PARAMETER: entry('Parameter {position} cannot be sent: {reason}', 'none', 'not-executed'),
+  RESULT_MAY_DIFFER: entry(
+    "{fragment} can give another result than in the original database: {reason}. To run it anyway, add '{fragment}' to the array allowDifferences in the TypeORM options",
+    'none',
+    'not-executed',
+  ),
   INVALID_DATABASE_NAME: entry(
     "The database name '{name}' cannot be used",
     'none',

@@ -27,7 +27,11 @@ import {
   type OptimisticWrites,
 } from './optimistic/optimistic-transactions.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
-import { checkPortedFrom, suggestPortedFrom } from './ported/option-checks.js';
+import {
+  checkAllowDifferences,
+  checkPortedFrom,
+  suggestPortedFrom,
+} from './ported/option-checks.js';
 import type { PortedFrom } from './ported/ported-from.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryCalls, type RetryCallOptions } from './retry-calls.js';
@@ -59,6 +63,11 @@ export interface DqliteDataSourceOptions extends Omit<
    * result of that database, or fail. By default, they behave as on SQLite. Generate a migration after a change.
    */
   readonly portedFrom?: PortedFrom;
+  /**
+   * The fragments that may run although their result can differ from that of the database in `portedFrom`. The error
+   * `RESULT_MAY_DIFFER` has the text to add. Default: none.
+   */
+  readonly allowDifferences?: readonly string[];
 }
 
 /** TypeORM's type for the raw result of a statement. */
@@ -97,6 +106,7 @@ export class DqliteDataSource extends SqliteDataSource {
     }
     checkReadOptions(options);
     checkPortedFrom(options.portedFrom);
+    checkAllowDifferences(options.allowDifferences);
     checkIgnoredOptions(options);
     super(options, engine);
     this.sharedOptions = options;

@@ -44,10 +44,16 @@ type TypeormOption = Exclude<
   keyof BaseDataSourceOptions,
   'type' | 'poolSize' | 'extra' | 'typename'
 >;
-type OwnOption = 'consistency' | 'maxStalenessMs' | 'portedFrom' | 'sharedCommit';
+type OwnOption =
+  | 'allowDifferences'
+  | 'consistency'
+  | 'maxStalenessMs'
+  | 'portedFrom'
+  | 'sharedCommit';
 
 /** The options that have an effect. The type makes the compiler report a new option of TypeORM. */
 const EFFECTIVE: Readonly<Record<TypeormOption | OwnOption, true>> = {
+  allowDifferences: true,
   cache: true,
   consistency: true,
   dropSchema: true,

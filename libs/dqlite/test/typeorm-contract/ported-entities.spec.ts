@@ -105,16 +105,43 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
     expect(await query.where('c.id IN ((SELECT 1), (SELECT 2) + 1)').getCount()).toBe(2);
   });
 
-  it('applies a pattern to a subquery, and warns about one on a table without an entity', async () => {
-    const warnings = recordWarnings();
+  it('applies a pattern to a subquery, and to a table without an entity only if that is allowed', async () => {
     const from = (source: string) =>
       shared.postgres.createQueryBuilder().select('c.name').from(source, 'c');
     const where = { name: Like('ac%') };
     expect(await from('(SELECT name FROM company)').where(where).getRawMany()).toHaveLength(1);
-    const tables = shared.postgres.createQueryBuilder().from('sqlite_master', engine.name);
-    tables.select('name').where({ name: Like('comp%') });
-    expect(await tables.getRawMany()).toEqual([{ name: 'company' }]);
-    expect(warnings).toEqual([expect.stringContaining('declare an entity')]);
+    const tables = async (source: DataSource) =>
+      source
+        .createQueryBuilder()
+        .select('name')
+        .from('sqlite_master', 't')
+        .where({ name: Like('comp%') })
+        .getRawMany();
+    await expect(tables(shared.postgres)).rejects.toThrow(
+      /declare an entity.*'Like\(\) on t.name'/,
+    );
+    const allowing = await databases.open({
+      portedFrom: 'postgres',
+      allowDifferences: ['Like() on t.name'],
+    });
+    await allowing.query('CREATE TABLE company (id)');
+    expect(await tables(allowing)).toEqual([{ name: 'company' }]);
+  });
+
+  it('reads a view whose result can differ only if that is allowed', async () => {
+    const Event = entity('event', { columns: { at: { type: 'timestamp' } } });
+    const expression = 'SELECT id, CAST(at AS text) AS label FROM event';
+    const View = entity('labels', {
+      type: 'view',
+      expression,
+      columns: { label: { type: 'text' } },
+    });
+    const options = { entities: [Event, View], portedFrom: 'postgres' as const };
+    const { manager } = await databases.open(options);
+    expect(await manager.find(Event)).toEqual([]);
+    await expect(manager.find(View)).rejects.toThrow(/a view reads.*add 'CAST\(at AS text\)'/);
+    const allowing = await databases.open({ ...options, allowDifferences: ['CAST(at AS text)'] });
+    expect(await allowing.manager.find(View)).toEqual([]);
   });
 
   it.each([
@@ -148,11 +175,15 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
   });
 
   it('rejects the order or the limit of an update only if it changes the result', async () => {
-    const companies = (await open('mysql')).getRepository(Company);
+    const source = await open('mysql');
+    const companies = source.getRepository(Company);
     const update = (values: ObjectLiteral) =>
       companies.createQueryBuilder().update(values).orderBy('slot', 'DESC');
     const shift = { slot: () => 'slot + 1' };
-    await expect(update(shift).execute()).rejects.toThrow('unique column slot');
+    const fragment = 'orderBy() in an update that computes the unique column slot of company';
+    await expect(update(shift).execute()).rejects.toThrow(`add '${fragment}'`);
+    Object.assign(source.options, { allowDifferences: [fragment] });
+    await expect(update(shift).execute()).rejects.toMatchObject({ code: 'MISUSE' });
     await expect(update({ name: 'a' }).limit(-1).execute()).rejects.toThrow('not negative');
     expect(await update({ slot: () => 'slot - 1' }).execute()).toMatchObject({ affected: 3 });
     expect(await update(shift).limit(1).execute()).toMatchObject({ affected: 1 });

@@ -1,16 +1,15 @@
-/** Contract: with `portedFrom`, SQL on a column gives the original's result, warns or is rejected, also outside UTC. */
+/** Contract: with `portedFrom`, SQL on a column gives the original's result or is rejected, also outside UTC. */
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import {
   ArrayContains,
   EntitySchema,
   type EntitySchemaColumnOptions,
+  Like,
   type ObjectLiteral,
   type Repository,
 } from 'typeorm';
-import type { PortedFrom } from '../../src/index.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
-import { recordWarnings } from './warnings.fixture.js';
 
 const UUID = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11';
 const NOT_TRANSLATED = /SQL is not translated, so write it in SQLite's dialect/;
@@ -101,14 +100,28 @@ const CONDITIONS: [string, number | RegExp][] = [
   ['id IN (SELECT id FROM item LIMIT :negative)', /not negative/],
 ];
 
-/** A condition that holds, and what its warning says. */
-const WARNINGS: [string, RegExp][] = [
-  ["CAST(i.tags AS text) LIKE '%a%'", /^CAST\(\S+ AS text\) can give another result.*JSON text/],
-  ["substr(i.at, 1, 10) = '2024-01-01'", /^substr\(\S+, \?, \?\) can.*UTC text/],
-  ["i.at LIKE '2024-01-01%'", /^\S+ LIKE \? can.*UTC text/],
-  ['i.at != label', /the stored text of item.at/],
-  ["NULLIF(i.at, '0000-00-00') IS NOT NULL", /no value of item.at/],
-  ['CAST(i.doc AS integer) = 0', /than a number as 0/],
+type Call = (items: Repository<ObjectLiteral>) => Promise<unknown>;
+
+const count =
+  (sql: string): Call =>
+  (items) =>
+    items.createQueryBuilder('i').where(sql).getCount();
+const assign =
+  (name: string, sql: string): Call =>
+  async (items) =>
+    (await items.update(1, { [name]: () => sql })).affected;
+
+/** The name of a fragment, a call that applies it to one row, and what its error says. */
+const DIFFERENCES: [string, Call, string][] = [
+  ['CAST(i.tags AS text)', count("CAST(i.tags AS text) LIKE '%a%'"), 'json_each()'],
+  ['CAST(item.tags AS text)', (items) => items.countBy({ tags: Like('%a%') }), 'json_each()'],
+  ['substr(i.at, ?, ?)', count("substr(i.at,\n 1, 10) = '2024-01-01'"), 'strftime('],
+  ['i.at LIKE ?', count("i.at LIKE '2024-01-01%'"), 'UTC text'],
+  ['i.at != label', count('i.at != label'), 'the stored text of item.at'],
+  ['NULLIF(i.at, ?)', count("NULLIF(i.at, '0000-00-00') IS NOT NULL"), 'no value of item.at'],
+  ['CAST(i.doc AS integer)', count('CAST(i.doc AS integer) = 0'), 'than a number as 0'],
+  ['item.ip = ? || id', assign('ip', "'10.0.0.' || id"), 'neither checks'],
+  ['item.at = ? || id', assign('at', "'2024-01-0' || id"), "datetime(value, 'utc')"],
 ];
 
 // The engines read the zone when they start.
@@ -118,11 +131,12 @@ afterAll(() => void vi.unstubAllEnvs());
 describe.each(ENGINES)('expressions of a ported application on $name', (engine) => {
   const databases = databasesOn(engine);
   const row = Object.fromEntries(Object.entries(COLUMNS).map(([name, [, it]]) => [name, it]));
+  const allColumns = Object.fromEntries(Object.entries(COLUMNS).map(([name, [it]]) => [name, it]));
   let items: Repository<ObjectLiteral>;
 
   async function open(
     columns: Record<string, EntitySchemaColumnOptions>,
-    options: { portedFrom?: PortedFrom; database?: string; synchronize?: boolean } = {},
+    options: Partial<Parameters<typeof databases.open>[0]> = {},
   ): Promise<Repository<ObjectLiteral>> {
     const id = { type: 'int', primary: true } as const;
     const entity = new EntitySchema<ObjectLiteral>({ name: 'item', columns: { id, ...columns } });
@@ -135,9 +149,7 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
   }
 
   beforeAll(async () => {
-    items = await open(
-      Object.fromEntries(Object.entries(COLUMNS).map(([name, [it]]) => [name, it])),
-    );
+    items = await open(allColumns);
   });
 
   it.each(ASSIGNMENTS)('sets %s to %s', async (name, sql, expected) => {
@@ -201,27 +213,32 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
     );
   });
 
-  it.each(WARNINGS)('runs %s with one warning', async (sql, message) => {
+  it.each(DIFFERENCES)('runs %s only if it is allowed', async (fragment, call, advice) => {
     await reset();
-    const warnings = recordWarnings();
-    // The alias makes it a fragment about which this process has not warned yet.
-    const query = items.createQueryBuilder(engine.name).where(sql.replace('i.', `${engine.name}.`));
-    expect(await query.getCount()).toBe(1);
-    expect(await query.limit(5).getMany()).toHaveLength(1);
-    expect(warnings).toEqual([expect.stringMatching(message)]);
+    const before = await items.find();
+    await expect(call(items)).rejects.toThrow(advice);
+    await expect(call(items)).rejects.toMatchObject({
+      code: 'RESULT_MAY_DIFFER',
+      message: expect.stringContaining(`add '${fragment}' to the array allowDifferences`),
+    });
+    expect(await items.find()).toEqual(before);
+
+    const allowing = await open(allColumns, { allowDifferences: [fragment] });
+    await allowing.insert({ id: 1, ...row });
+    expect(await call(allowing)).toBe(1);
+    for (const [, other] of DIFFERENCES.filter(([it]) => it !== fragment))
+      await expect(other(allowing)).rejects.toMatchObject({ code: 'RESULT_MAY_DIFFER' });
   });
 
   it.each(['example', 'https://example', '"url": "https', 'a, b', 'in", "tags'])(
-    'finds %s in a document, without a warning',
+    'finds %s in a document',
     async (term) => {
-      const warnings = recordWarnings();
       const rows = await open({ value: { type: 'jsonb', nullable: true } });
       const value = { url: 'https://example.org/in', tags: 'a, b' };
       await rows.insert([{ id: 1, value }, { id: 2 }]);
       const search = rows.createQueryBuilder().where('CAST(value AS text) LIKE :term');
       search.setParameters({ term: `%${term}%` }).orderBy('CAST(value AS text)');
       expect(await search.getMany()).toEqual([{ id: 1, value }]);
-      expect(warnings).toEqual([]);
     },
   );
 
@@ -250,13 +267,10 @@ describe.each(ENGINES)('expressions of a ported application on $name', (engine) 
         .into('item', ['id', 'ip'])
         .valuesFromSelect(rows.createQueryBuilder(engine.name).select(list))
         .getQueryAndParameters();
-    const warnings = recordWarnings();
     expect(() => copy("id + 1, '::1'")).not.toThrow();
     expect(() => copy('id + 1, ip')).not.toThrow();
     expect(() => copy('id + 1, id')).toThrow('it has another type');
-    expect(warnings).toEqual([]);
-    copy(`id + 1, ${engine.name}.label`);
-    expect(warnings).toEqual([expect.stringMatching(/^item.ip = .*neither checks/)]);
+    expect(() => copy('id + 1, label')).toThrow(/^item.ip = label .*neither checks/);
   });
 
   it("keeps the type of a value in MySQL's JSON functions, or rejects it", async () => {

@@ -280,6 +280,11 @@ export interface TypeormArgs {
    * default, they behave as on SQLite.
    */
   readonly portedFrom?: 'postgres' | 'mysql';
+  /**
+   * The fragments that may run although their result can differ from that of the database in `portedFrom`. The error
+   * `RESULT_MAY_DIFFER` has the text to add. Default: none.
+   */
+  readonly allowDifferences?: readonly string[];
   /** Classes decorated with `@EventSubscriber()`. Default: none. */
   readonly subscribers?: TypeormOption<'subscribers'>;
 }

@@ -40,6 +40,9 @@ export const typeormOptions = z
       portedFrom: z
         .enum(['postgres', 'mysql'], { error: "must be 'postgres' or 'mysql'" })
         .optional(),
+      allowDifferences: z
+        .array(z.string(), { error: 'must be an array of SQL fragments' })
+        .optional(),
     },
     { error: "must be an object with options of TypeORM's data source" },
   )

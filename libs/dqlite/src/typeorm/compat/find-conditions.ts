@@ -50,7 +50,8 @@ export function storedCondition(
   if (type === 'jsonContains') {
     throw unsupported('JsonContains()', path, 'use Raw() with json_extract()');
   }
-  const database = portedFrom(builder.dataSource);
+  const { dataSource } = builder;
+  const database = portedFrom(dataSource);
   const found = conditionColumn(builder, path);
   const column = found?.column;
   const codec = column && codecOf(column);
@@ -67,7 +68,8 @@ export function storedCondition(
   }
   // For a virtual column, nestjs-paginate passes a name without an alias, and then replaces the condition's operands.
   if (builder.expressionMap.aliasNamePrefixingEnabled && /^\w+$/.test(path)) return condition;
-  if (database !== undefined) return portOperator(condition, { database, path, found, bind });
+  if (database !== undefined)
+    return portOperator(condition, { dataSource, database, path, found, bind });
   if (codec === undefined || !COMPARISON.test(type)) return condition;
   const stored =
     multipleParameters && Array.isArray(operand)

@@ -20,9 +20,9 @@ import { storedCondition } from './find-conditions.js';
 import { withColumnNames } from './property-names.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 import { DqliteError } from '../../errors/index.js';
+import { difference, requireAllowed } from '../ported/differences.js';
 import { requireRowCounts } from '../ported/limits.js';
 import { portedFrom } from '../ported/ported-from.js';
-import { warnAboutResult } from '../ported/untranslated.js';
 import { uniqueKeysOf } from '../ported/violations.js';
 import {
   type BuiltQuery,
@@ -60,7 +60,7 @@ export class DqliteUpdateQueryBuilder<
 
   protected override createOrderByExpression(): string {
     const what = orderedKeyUpdate(this);
-    if (what !== undefined) warnAboutResult(what, UNORDERED);
+    if (what !== undefined) requireAllowed(this.dataSource, [difference(what, UNORDERED)]);
     return isFromMysql(this) ? '' : super.createOrderByExpression();
   }
 
@@ -151,7 +151,8 @@ function orderedKeyUpdate(builder: QueryBuilder<ObjectLiteral>): string | undefi
         .flat()
         .find((column) => isComputed(column.getEntityValue(valuesSet)))?.propertyPath
     : Object.entries(valuesSet).find(([, value]) => isComputed(value))?.[0];
-  return name && `orderBy() in an update that computes the unique column ${name}`;
+  const table = mainAlias?.hasMetadata ? mainAlias.metadata.tableName : mainAlias?.tablePath;
+  return name && `orderBy() in an update that computes the unique column ${name} of ${table}`;
 }
 
 /** SQLite's UPDATE has no ORDER BY and LIMIT, so a subquery selects the rows. */

@@ -13,7 +13,7 @@ import type { StatementEditor } from './statement-editor.js';
 import { familyOf, operandSql } from './stored-forms.js';
 import { branchesOf, clausesOf } from './syntax.js';
 import { isUtc, timestampSql } from './times.js';
-import { untranslated, warnAboutResult } from './untranslated.js';
+import { untranslated } from './untranslated.js';
 import { raiseInvalid } from './value-errors.js';
 import {
   checked,
@@ -84,7 +84,12 @@ function currentTimeSql(type: ValueType, editor: StatementEditor): string {
   if (family === 'timestamp') return timestampSql("'now'", type.declaration.precision);
   const value = family === 'text' ? NOW : timestampSql("'now', 'localtime'", 0);
   const computed = { value, previous: 'NULL', literals: [] };
-  return storedSql(type, { ...UNKNOWN, isSqlite: true }, computed, editor);
+  return storedSql(
+    type,
+    { ...UNKNOWN, sql: 'CURRENT_TIMESTAMP', isSqlite: true },
+    computed,
+    editor,
+  );
 }
 
 /** Converts the constants that the query of INSERT ... SELECT selects. */
@@ -184,36 +189,46 @@ function storedSql(
   const fragment = `${name} = ${source.sql ?? source.name}`;
   const operation = { use: familyOf(target), label: `Setting ${name} from`, fragment };
   const value = operandSql(source, `(${computed.value})`, operation, editor);
-  const isLocal = familyOf(target) === 'timestamp' && isLocalTime(source, target, fragment);
+  const isLocal = familyOf(target) === 'timestamp' && isLocalTime(source, target, fragment, editor);
   const { literals, previous } = isLocal ? { ...computed, previous: 'NULL' } : computed;
   const stored =
     target.encodeSql?.({ value: 'computed', previous: 'previous', literals, isLocal }) ??
-    uncheckedSql(target, source.type ?? target, fragment);
+    uncheckedSql(target, source.type ?? target, fragment, editor);
   if (stored === 'computed') return value;
   // The subquery evaluates the expression once. It refers to the row, so SQLite runs it again for each row.
   return `(SELECT CASE WHEN computed IS NOT NULL THEN ${stored} END FROM (SELECT ${value} AS computed, ${previous} AS previous))`;
 }
 
 /** Stores the value `computed` in a type that has no conversion in SQL. */
-function uncheckedSql(target: ValueType, source: ValueType, fragment: string): string {
+function uncheckedSql(
+  target: ValueType,
+  source: ValueType,
+  fragment: string,
+  editor: StatementEditor,
+): string {
   const { name, type } = target.declaration;
   const advice = 'pass the value as a parameter, or copy a column of the same type';
   if (familyOf(source) !== 'text' && source.declaration.type !== type)
     throw untranslated(`The expression for the column ${name}`, `it has another type; ${advice}`);
-  warnAboutResult(fragment, `SQLite neither checks nor normalizes the value; ${advice}`);
+  editor.addDifference(fragment, `SQLite neither checks nor normalizes the value; ${advice}`);
   if (type !== 'array') return 'computed';
   const isArray = "json_valid(computed) AND json_type(computed) = 'array'";
   return checked(isArray, 'computed', needs(target.declaration, `a JSON array; ${advice}`));
 }
 
 /** Whether the value for a timestamp is in another zone than UTC. PostgreSQL assigns no text to it without a cast. */
-function isLocalTime(source: Column, target: ValueType, fragment: string): boolean {
+function isLocalTime(
+  source: Column,
+  target: ValueType,
+  fragment: string,
+  editor: StatementEditor,
+): boolean {
   const family = source.type ? familyOf(source.type) : source.isText && 'text';
   if (isUtc() || source.isSqlite || family === 'timestamp') return false;
   if (family === 'date' || (family && target.declaration.database === 'mysql')) return true;
-  warnAboutResult(
+  editor.addDifference(
     fragment,
-    "SQLite reads the value as UTC; use datetime(value, 'utc') for a local time",
+    "SQLite reads the value as UTC; write datetime(value, 'utc') for a local time, or datetime(value) for UTC",
   );
   return false;
 }

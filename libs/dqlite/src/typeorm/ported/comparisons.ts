@@ -10,7 +10,6 @@ import type { StatementEditor } from './statement-editor.js';
 import { familyOf, isEncoded, unsupported } from './stored-forms.js';
 import { branchesOf, COMPARISON, isSubquery, operandAt, partsOfCase } from './syntax.js';
 import { isUtc, timestampSql } from './times.js';
-import { warnAboutResult } from './untranslated.js';
 import type { ValueType } from './value-type.js';
 
 const BY_ORDER = /^(?:[<>]=?|BETWEEN)$/;
@@ -54,7 +53,7 @@ function convertOperands(
     const branches = values.flatMap(branchesOf);
     const typeOf = (value: Nodes = []): ValueType | undefined => resolve(value, scope).type;
     const type =
-      encodedType(branches, scope, editor) ??
+      encodedType(branches, operator, scope, editor) ??
       typeOf(values.find(typeOf) ?? branches.find((it) => resolve(it, scope).name));
     if (type === undefined) return;
     if (BY_ORDER.test(operator)) requireOrdered(type);
@@ -66,8 +65,8 @@ function convertOperands(
       // In these places, a literal such as '' or '0000-00-00' stands for NULL.
       const isSubstitute = (isInner || operator === 'NULLIF') && text.startsWith("'");
       if (isSubstitute && conversion(unquoteString(text)) instanceof InvalidValue) {
-        const difference = `the literal is no value of ${type.declaration.name}, so SQLite compares it as text`;
-        warnAboutResult(editor.textOf(values.flat()), difference);
+        const difference = `the literal is no value of ${type.declaration.name}, so SQLite compares it as text; write a valid value, or test for NULL with IS NULL`;
+        editor.addDifference(comparisonText(values, operator, editor), difference);
       } else {
         editor.convert(value, conversion, expands);
       }
@@ -83,6 +82,7 @@ function convertOperands(
  */
 function encodedType(
   operands: readonly Nodes[],
+  operator: string,
   scope: Scope,
   editor: StatementEditor,
 ): ValueType | undefined {
@@ -100,13 +100,24 @@ function encodedType(
         isUtc() ? ` (${day} || ' 00:00:00.000') ` : ` ${timestampSql(`${day}, 'utc'`)} `,
       );
     } else if (wanted === 'json' || (wanted === 'timestamp' && family === 'text')) {
-      const difference = `SQLite compares the stored text of ${encoded.declaration.name}`;
-      warnAboutResult(editor.textOf(operands.flat()), difference);
+      const difference = `SQLite compares the stored text of ${encoded.declaration.name}; ${wanted === 'json' ? 'compare a value from json_extract()' : "convert the other operand with strftime('%Y-%m-%d %H:%M:%f', value, 'utc')"}`;
+      editor.addDifference(comparisonText(operands, operator, editor), difference);
     } else {
       throw unsupported(`Comparing a ${family} value with`, encoded);
     }
   }
   return encoded;
+}
+
+/** Names a comparison. Its operands need not be adjacent in the statement, as in a CASE. */
+function comparisonText(
+  operands: readonly Nodes[],
+  operator: string,
+  editor: StatementEditor,
+): string {
+  const [first, ...others] = operands.map((it) => editor.textOf(it));
+  if (operator === 'NULLIF') return `NULLIF(${[first, ...others].join(', ')})`;
+  return `${first} ${operator} ${others.length > 1 ? `(${others.join(', ')})` : others.join()}`;
 }
 
 /** Rounds arithmetic on decimals to the scale of its result. */

@@ -4,6 +4,7 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { NOW } from '../column-types.js';
 import { valueTypeOf } from '../dialects/values.js';
 import { InvalidValue } from '../parameters.js';
+import { requireAllowed } from './differences.js';
 import type { PortedFrom } from './ported-from.js';
 import { columnNamed, type Columns, Scope } from './scope.js';
 import { StatementEditor } from './statement-editor.js';
@@ -74,5 +75,8 @@ function viewColumns(
   const scope = new Scope(outer.database, outer);
   // Register an empty list first, because a view that a migration creates may select from itself.
   scope.tables.set(tablePath.toLowerCase(), () => []);
-  return new StatementWalker(new StatementEditor(sql, 'view')).visit(parseNodes(sql), scope);
+  const editor = new StatementEditor(sql, 'view');
+  const columns = new StatementWalker(editor).visit(parseNodes(sql), scope);
+  requireAllowed(dataSource, editor.differences);
+  return columns;
 }

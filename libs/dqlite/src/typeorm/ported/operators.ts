@@ -1,12 +1,12 @@
 /** Replaces the find operators that mean something else on SQLite. The operands of the others are converted later. */
-import { Equal, type FindOperator, In, Not, Raw } from 'typeorm';
+import { type DataSource, Equal, type FindOperator, In, Not, Raw } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { sqliteCollation } from '../dialects/types.js';
 import { InvalidValue } from '../parameters.js';
 import { quoteAlways } from '../../client/sql/sql-names.js';
+import { difference, requireAllowed } from './differences.js';
 import { type Folding, likeToGlob, MAX_PATTERN_BYTES, textToGlob } from './patterns.js';
 import type { PortedFrom } from './ported-from.js';
-import { warnAboutResult } from './untranslated.js';
 import type { ValueType } from './value-type.js';
 import { uniqueKeysOf } from './violations.js';
 
@@ -20,6 +20,7 @@ export interface ConditionColumn {
 
 /** What a find operator is applied to. */
 export interface Subject {
+  readonly dataSource: DataSource;
   readonly database: PortedFrom;
   /** The property, or an expression such as the subquery of a virtual column. */
   readonly path: string;
@@ -70,9 +71,9 @@ function matchPattern(pattern: unknown, ignoresCase: boolean, subject: Subject):
   const { database, path, found, bind } = subject;
   const { type = 'text', length } = found?.type?.declaration ?? {};
   if (found === undefined && !path.endsWith(')')) {
-    const difference =
-      "the column's type and collation are unknown; declare an entity for its table";
-    warnAboutResult(`${ignoresCase ? 'ILike' : 'Like'}() on ${path}`, difference);
+    const reason = "the column's type and collation are unknown; declare an entity for its table";
+    const call = `${ignoresCase ? 'ILike' : 'Like'}() on ${path}`;
+    requireAllowed(subject.dataSource, [difference(call, reason)]);
   }
   const own = foldingOf(subject);
   const caseless = /^(?:C|POSIX)$/.test(found?.column?.collation ?? '') ? 'ASCII case' : 'case';

@@ -1,4 +1,4 @@
-/** Reports an invalid or a missing `portedFrom`. */
+/** Reports an invalid or a missing `portedFrom`, and an invalid `allowDifferences`. */
 import { inspect } from 'node:util';
 import type { DataSource } from 'typeorm';
 import { DqliteError } from '../../errors/index.js';
@@ -11,6 +11,16 @@ export function checkPortedFrom(value: unknown): void {
   throw new DqliteError('MISUSE', {
     what: "The option 'portedFrom' of a DqliteDataSource",
     reason: `it must be 'postgres' or 'mysql', not ${inspect(value)}; omit it for an application that was written for SQLite`,
+  });
+}
+
+/** @throws DqliteError `MISUSE` unless `value` is an array of strings or undefined */
+export function checkAllowDifferences(value: unknown): void {
+  if (value === undefined || (Array.isArray(value) && value.every((it) => typeof it === 'string')))
+    return;
+  throw new DqliteError('MISUSE', {
+    what: "The option 'allowDifferences' of a DqliteDataSource",
+    reason: 'it must be an array of the fragments that RESULT_MAY_DIFFER errors have named',
   });
 }
 

@@ -4,6 +4,7 @@
  */
 import type { DataSource, EntityMetadata, ObjectLiteral } from 'typeorm';
 import { contentsOf, flatten, keyword, type Nodes } from '../../client/sql/sql-tree.js';
+import { type Difference, requireAllowed } from './differences.js';
 import { entityScope } from './entity-scope.js';
 import type { StoredCalls } from './functions.js';
 import { portedFrom } from './ported-from.js';
@@ -30,6 +31,7 @@ export interface NamedStatement {
 interface Plan {
   readonly sql: string;
   readonly parameters: ReadonlyMap<string, Derivation>;
+  readonly differences: readonly Difference[];
   readonly results: Columns;
   readonly convertRow: RowConversion;
 }
@@ -41,7 +43,8 @@ const planners = new WeakMap<readonly EntityMetadata[], Planner>();
 /**
  * @param stored the calls that must keep the form that they have in the schema
  * @returns the statement itself if the data source has no `portedFrom`
- * @throws DqliteError `MISUSE` if the statement relies on an order or an operation that SQLite cannot reproduce
+ * @throws DqliteError `MISUSE` if the statement relies on an order or an operation that SQLite cannot reproduce,
+ * or `RESULT_MAY_DIFFER` if that affects only some data
  */
 export function portStatement(
   statement: NamedStatement,
@@ -50,6 +53,7 @@ export function portStatement(
 ): NamedStatement {
   const plan = plannerOf(dataSource)?.(statement.sql, stored);
   if (plan === undefined) return statement;
+  requireAllowed(dataSource, plan.differences);
   const parameters =
     plan.parameters.size === 0 ? statement.parameters : { ...statement.parameters };
   for (const [name, derive] of plan.parameters) parameters[name] = derive(statement.parameters);
@@ -83,6 +87,7 @@ function planOf(sql: string, schema: Scope, stored?: StoredCalls): Plan {
   return {
     sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
     parameters: editor.parameters,
+    differences: editor.differences,
     results,
     convertRow: rowConversion(results),
   };

@@ -3,6 +3,7 @@ import type { ObjectLiteral } from 'typeorm';
 import { flatten, type Nodes, type SqlNode } from '../../client/sql/sql-tree.js';
 import { unquoteString } from '../../client/sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
+import { type Difference, difference } from './differences.js';
 
 /** Computes an added parameter from the parameters of the query builder. */
 export type Derivation = (parameters: ObjectLiteral) => unknown;
@@ -18,6 +19,8 @@ interface Edit {
 export class StatementEditor {
   /** The added parameters, by name. Each use of a parameter gets its own, because the columns may differ. */
   readonly parameters = new Map<string, Derivation>();
+  /** The fragments whose result can differ even after the changes. */
+  readonly differences: Difference[] = [];
   /** Keyed by the first node that is replaced. */
   private readonly edits = new Map<SqlNode | undefined, Edit>();
   private readonly frozen = new Set<SqlNode | undefined>();
@@ -54,6 +57,10 @@ export class StatementEditor {
   replace(nodes: Nodes, text: string): void {
     if (this.frozen.has(nodes[0])) return;
     this.edits.set(nodes[0], { end: spanOf(nodes).end, text });
+  }
+
+  addDifference(fragment: string, reason: string): void {
+    this.differences.push(difference(fragment, reason));
   }
 
   /** Ignores all further changes to the nodes. */

@@ -1,6 +1,6 @@
 /**
  * SQLite's operators and functions see the stored form of a value, such as the UTC text of a timestamp. This file decides
- * whether an operation gets the value as it is, gets another form of it, runs with a warning, or is rejected.
+ * whether an operation gets the value as it is, gets another form of it, needs the application's permission, or is rejected.
  */
 import {
   localTimeSql,
@@ -16,7 +16,7 @@ import {
 import type { Column } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
 import { isUtc } from './times.js';
-import { untranslated, warnAboutResult } from './untranslated.js';
+import { untranslated } from './untranslated.js';
 import { checked, type Declaration, needs, type ValueType } from './value-type.js';
 
 /** The types of one family can be compared with each other. */
@@ -42,7 +42,7 @@ export interface Operation {
   readonly use: Use;
   /** Precedes "the column" in an error. */
   readonly label: string;
-  /** The SQL that a warning shows. */
+  /** The SQL that names a difference. */
   readonly fragment: string;
   /** The SQL of the pattern of a search. */
   readonly pattern?: string | undefined;
@@ -51,7 +51,7 @@ export interface Operation {
 interface Treatment {
   /** Converts the SQL of the stored value. */
   readonly convert?: (value: string) => string;
-  /** How the result can still differ. */
+  /** How the result can still differ, and what to write instead. */
   readonly difference?: string;
 }
 
@@ -108,7 +108,7 @@ export function operandSql(
   const difference = isDiscarded
     ? `a view reads ${type.declaration.name} as it is stored. ${ADVICE[familyOf(type)]}`
     : treatment.difference;
-  if (difference !== undefined) warnAboutResult(operation.fragment, difference);
+  if (difference !== undefined) editor.addDifference(operation.fragment, difference);
   return treatment.convert?.(value) ?? value;
 }
 
@@ -162,10 +162,13 @@ function treatmentOf(
   }
 }
 
-const UTC_TEXT = 'SQLite reads the timestamp as UTC text with milliseconds';
-const ARRAY_TEXT = 'SQLite reads the array or set as JSON text, so its punctuation differs';
+const UTC_TEXT =
+  "SQLite reads the timestamp as UTC text with milliseconds; write strftime(format, column, 'localtime')";
+const ARRAY_TEXT =
+  'SQLite reads the array or set as JSON text, so its punctuation differs; search its elements with json_each(), or use ArrayContains()';
 /** MySQL and MariaDB print different text. */
-const MYSQL_JSON_TEXT = 'SQLite prints JSON without spaces, and with sorted keys';
+const MYSQL_JSON_TEXT =
+  'SQLite prints JSON without spaces, and with sorted keys; read a value with json_extract()';
 
 function ofTimestamp(column: Declaration, use: Use): Treatment | undefined {
   if (READS_TEXT.test(use)) return { convert: (value) => printedTimestamp(value, column) };
@@ -184,13 +187,18 @@ function ofPostgresJson(
   if (use === 'concatenation' && type === 'jsonb') return undefined;
   if (type === 'json' || !READS_TEXT.test(use)) return AS_STORED;
   // The conversion is a subquery, which cannot contain a window function.
-  if (!isStored) return { difference: 'SQLite prints JSON without spaces' };
+  if (!isStored)
+    return { difference: 'SQLite prints JSON without spaces; read a value with json_extract()' };
   return { convert: (value) => (pattern ? searchedJsonb(value, pattern) : printedJsonb(value)) };
 }
 
 /** As in the original database, a write fails for a document, so that it cannot replace one with a number. */
 function ofJsonNumber(column: Declaration, isWrite: boolean): Treatment {
-  if (!isWrite) return { difference: 'SQLite reads any other JSON value than a number as 0' };
+  if (!isWrite)
+    return {
+      difference:
+        'SQLite reads any other JSON value than a number as 0; read the number with json_extract()',
+    };
   const invalid = needs(column, 'a number for this expression');
   return { convert: (value) => checked(`typeof(${value}) != 'text'`, value, invalid) };
 }
@@ -201,11 +209,13 @@ function ofNumberAsText(column: Declaration, use: Use): Treatment | undefined {
   if (type === 'boolean') return use === 'concatenation' ? undefined : { convert: printedBoolean };
   if (type === 'float' || type === 'double') {
     const convert = (value: string): string => printedFloat(value, column);
-    const difference = 'SQLite prints at most 15 digits of a float, and other exponents';
+    const difference =
+      "SQLite prints at most 15 digits of a float, and other exponents; write printf('%.2f', column) with the digits that you need";
     return { convert, ...(scale === undefined && { difference }) };
   }
   if (type !== 'decimal' && scale === undefined) return AS_STORED;
   const convert = (value: string): string => printedDecimal(value, scale);
-  const difference = 'a numeric without a precision has no trailing zeros';
+  const difference =
+    "a numeric without a precision has no trailing zeros; declare a precision and a scale, or write printf('%.2f', column)";
   return { convert, ...(scale === undefined && database === 'postgres' && { difference }) };
 }

@@ -1,7 +1,6 @@
-/** The errors and warnings for SQL that was written for PostgreSQL or MySQL, and that SQLite rejects or would misread. */
+/** The errors for SQL that was written for PostgreSQL or MySQL, and that SQLite rejects or would misread. */
 import { tokens } from '../../client/sql/sql-tokens.js';
 import { DqliteError } from '../../errors/index.js';
-import { warnOnce } from '../warn-once.js';
 
 export const NOT_TRANSLATED = "SQL is not translated, so write it in SQLite's dialect";
 
@@ -15,18 +14,6 @@ export function suggestsOtherDialect(message: string): boolean {
 
 export function untranslated(what: string, reason: string): DqliteError {
   return new DqliteError('MISUSE', { what, reason: `${reason}. ${NOT_TRANSLATED}` });
-}
-
-/** A string, a named parameter or a number. */
-const VALUE = /'(?:[^']|'')*'?|:[\w.]+|\b\d[\d.]*/g;
-
-/** Warns once for each fragment. The message omits its values, which may be secret, and may change with every call. */
-export function warnAboutResult(fragment: string, difference: string): void {
-  const text = fragment.slice(0, 1000).replaceAll(VALUE, '?').slice(0, 200);
-  warnOnce(
-    'DQLITE_RESULT_MAY_DIFFER',
-    `${text} can give another result than in the original database: ${difference}.`,
-  );
 }
 
 /** @throws DqliteError `STATEMENT_REFUSED` for `value::type`, which SQLite reads as a parameter */
