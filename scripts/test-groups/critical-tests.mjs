@@ -55,6 +55,7 @@ export const DATABASE_SAFETY_TESTS = [
   'typeorm-contract/ambient-transactions.',
   'typeorm-contract/batch-group-commit.',
   'typeorm-contract/consistency.',
+  'typeorm-contract/exact-values.',
   'typeorm-contract/local-reads.',
   'typeorm-contract/nested.spec.',
   'typeorm-contract/optimistic',

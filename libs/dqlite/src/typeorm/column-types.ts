@@ -120,7 +120,8 @@ function toForm(value: unknown, form: IntegerForm, column: ColumnMetadata): unkn
   }
 }
 
-function formOf(column: ColumnMetadata): IntegerForm {
+/** The TypeScript type in which the column returns an integer beyond 2^53. */
+export function formOf(column: ColumnMetadata): IntegerForm {
   const known = forms.get(column);
   if (known) return known;
   const form = declaredForm(column);

@@ -4,9 +4,12 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { RelationMetadata } from 'typeorm/metadata/RelationMetadata.js';
 import { quoteAlways } from '../../client/sql/sql-names.js';
 import { valueTypeOf } from '../dialects/values.js';
+import { exactTypeOf } from '../exact/column-checks.js';
 import type { ConditionColumn } from '../ported/operators.js';
 import { portedFrom } from '../ported/ported-from.js';
-import { resultsOf } from '../ported/ported-statements.js';
+import { columnsOfView, resultsOf } from '../ported/ported-statements.js';
+import { columnNamed } from '../ported/scope.js';
+import type { ValueType } from '../ported/value-type.js';
 
 type Builder = QueryBuilder<ObjectLiteral>;
 
@@ -38,7 +41,8 @@ export function conditionColumn(builder: Builder, path: string): ConditionColumn
         : entity.findColumnWithPropertyPath(property);
     if (column === undefined) continue;
     const type = valueTypeOf(column);
-    if (!isPorted || (entity.tableType !== 'view' && !column.isVirtualProperty)) {
+    if (!isPorted) return { column, type: exactColumnType(column), isComputed: false };
+    if (entity.tableType !== 'view' && !column.isVirtualProperty) {
       return { column, type, isComputed: false };
     }
     // TypeORM only guesses the type of such a column.
@@ -51,6 +55,12 @@ export function conditionColumn(builder: Builder, path: string): ConditionColumn
     };
   }
   return undefined;
+}
+
+function exactColumnType(column: ColumnMetadata): ValueType | undefined {
+  const { entityMetadata: entity, databaseName } = column;
+  if (entity.tableType !== 'view') return exactTypeOf(column);
+  return columnNamed(columnsOfView(entity), databaseName.toLowerCase())?.type;
 }
 
 function sourcesOf(builder: Builder): Source[] {

@@ -12,6 +12,8 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../errors/index.js';
 import type { Codec } from '../dialects/types.js';
 import { codecOf, isArrayColumn, valueTypeOf } from '../dialects/values.js';
+import { isExact } from '../exact/exact-type.js';
+import { exactOperator } from '../exact/operators.js';
 import { portOperator } from '../ported/operators.js';
 import { portedFrom } from '../ported/ported-from.js';
 import { conditionColumn } from './condition-columns.js';
@@ -70,7 +72,9 @@ export function storedCondition(
   if (builder.expressionMap.aliasNamePrefixingEnabled && /^\w+$/.test(path)) return condition;
   if (database !== undefined)
     return portOperator(condition, { dataSource, database, path, found, bind });
-  if (codec === undefined || !COMPARISON.test(type)) return condition;
+  if (!COMPARISON.test(type)) return condition;
+  if (isExact(found?.type)) return exactOperator(condition, found.type, path, bind);
+  if (codec === undefined) return condition;
   const stored =
     multipleParameters && Array.isArray(operand)
       ? operand.map((value) => encode(value, column, codec))

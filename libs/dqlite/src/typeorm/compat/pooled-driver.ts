@@ -24,7 +24,7 @@ import {
   wasDeclaredAs,
 } from '../column-types.js';
 import { asHydrated } from './hydrated-values.js';
-import { defaultInUtc, holdsTime, translateDefault } from '../dialects/defaults.js';
+import { defaultInUtc, translateDefault } from '../dialects/defaults.js';
 import {
   ARRAY_TYPE,
   ENUM_TYPE,
@@ -34,10 +34,11 @@ import {
   sqliteCollation,
 } from '../dialects/types.js';
 import { codecOf, decodeValue, encodeValue } from '../dialects/values.js';
+import { exactTypeOf } from '../exact/column-checks.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { JoinedQueryRunner } from '../joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
-import { InvalidValue, PreparedValue } from '../parameters.js';
+import { PreparedValue } from '../parameters.js';
 import { portStatement } from '../ported/ported-statements.js';
 import { typeName } from '../ported/declarations.js';
 import { portedFrom } from '../ported/ported-from.js';
@@ -176,18 +177,11 @@ export class PooledDriver extends AbstractSqliteDriver {
 
   override preparePersistentValue(value: unknown, column: ColumnMetadata): unknown {
     if (value instanceof PreparedValue) return value.value;
-    const codec = codecOf(column);
+    const codec = exactTypeOf(column) ?? codecOf(column);
     // Copy bytes, because an insert can wait for the table's definition before it sends them.
-    if (codec !== undefined) return copyParameter(encodeValue(value, column, codec));
-    const prepared: unknown = copyParameter(super.preparePersistentValue(value, column));
-    // Detect an invalid date, which TypeORM formats like any other.
-    if (holdsTime(column) && typeof prepared === 'string' && /^0?N?aN\b/.test(prepared)) {
-      return new InvalidValue('it is an invalid date', 'time');
-    }
-    // A property declared string may hold a 64-bit integer, which must be stored and compared as an integer.
-    return isBigint(column) && typeof prepared === 'string' && /^-?\d{1,19}$/.test(prepared)
-      ? BigInt(prepared)
-      : prepared;
+    return copyParameter(
+      codec ? encodeValue(value, column, codec) : super.preparePersistentValue(value, column),
+    );
   }
 
   override prepareHydratedValue(value: unknown, column: ColumnMetadata): unknown {

@@ -3,6 +3,7 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DateUtils } from '../compat/utilities.js';
 import { isBigint, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';
+import { parseDecimal, toExactFloat } from '../ported/decimal.js';
 import { type Codec, mappedType } from './types.js';
 
 export function arrayCodec(column: ColumnMetadata, element: Codec = elementCodec(column)): Codec {
@@ -59,12 +60,14 @@ function literalTokenToJson(token: string, quoted: string | undefined): string {
   return word.toUpperCase() === 'NULL' ? 'null' : JSON.stringify(word);
 }
 
-const NUMERIC_TYPE = /^(?:smallint|int|int2|integer|real|float|double precision|numeric|decimal)$/;
+const DECIMAL_TYPE = /^(?:smallint|int|int2|integer|numeric|decimal)$/;
+const FLOAT_TYPE = /^(?:real|float|double precision)$/;
 
 function elementCodec(column: ColumnMetadata): Codec {
   const type: unknown = mappedType(column.type) ?? column.type;
   if (isBigint(column)) return TEXT;
-  if (type === Number || NUMERIC_TYPE.test(String(type))) return NUMBER;
+  if (type === Number || DECIMAL_TYPE.test(String(type))) return DECIMAL;
+  if (FLOAT_TYPE.test(String(type))) return NUMBER;
   if (type === Boolean || type === 'boolean' || type === 'bool') return BOOLEAN;
   if (type === Date || type === 'datetime') return TIMESTAMP;
   if (type === 'date') return DATE;
@@ -81,6 +84,17 @@ const NUMBER: Codec = {
     value !== '' && Number.isFinite(Number(value))
       ? Number(value)
       : invalid(value, 'finite number'),
+  decode: Number,
+};
+
+const DECIMAL: Codec = {
+  encode(value) {
+    const decimal = typeof value === 'number' ? undefined : parseDecimal(String(value));
+    const isInexact = decimal !== undefined && toExactFloat(decimal) === undefined;
+    return isInexact
+      ? invalid(value, 'number with at most 15 significant digits')
+      : NUMBER.encode(value);
+  },
   decode: Number,
 };
 

@@ -1,12 +1,12 @@
 /** The types of COUNT, SUM and AVG, on which `count()`, `sum()` and `average()` are built. */
 import { decimalType, EXACT_DIGITS, floatType, INTEGER_BITS, integerType } from './numbers.js';
-import type { PortedFrom } from './ported-from.js';
+import type { Dialect } from './ported-from.js';
 import type { Declaration, ValueType } from './value-type.js';
 
 /** The decimal places that are added exactly if a column has no scale, or one that exceeds a float. */
 const ASSUMED_SCALE = 8;
 
-export function countType(database: PortedFrom): ValueType {
+export function countType(database: Dialect): ValueType {
   return integerType({ database, name: 'COUNT()', type: 'bigint' });
 }
 

@@ -24,7 +24,7 @@ import {
 } from './value-type.js';
 
 /** The parameters that TypeORM and we create are converted, and an upsert assigns the values of its INSERT. */
-const CONVERTED =
+export const CONVERTED =
   /^(?::(?:orm|ported)_param_\d+|json\(:orm_param_\d+\)|NULL|EXCLUDED\.(?:\w+|["`][^"`]+["`]))$/i;
 
 /**
@@ -98,14 +98,23 @@ export function convertSelectedValues(
   query: Nodes,
   editor: StatementEditor,
 ): void {
+  for (const [column, value] of selectedValues(columns, query)) {
+    const type = assignedType(column);
+    if (type) editor.convert(value, type.encode);
+  }
+}
+
+/** The expressions that the query of INSERT ... SELECT selects for each column. */
+export function* selectedValues(
+  columns: Columns,
+  query: Nodes,
+): Generator<[Column | undefined, Nodes]> {
   for (const [, list] of clausesOf(query).filter(([name]) => name === 'SELECT')) {
     const items = selectedItems(list);
     // Skip a list with `*`, whose positions are unknown.
     if (items.length !== columns.length) continue;
-    items.forEach(({ expression }, at) => {
-      const type = assignedType(columns[at]);
-      for (const branch of branchesOf(expression)) if (type) editor.convert(branch, type.encode);
-    });
+    for (const [at, { expression }] of items.entries())
+      for (const branch of branchesOf(expression)) yield [columns[at], branch];
   }
 }
 

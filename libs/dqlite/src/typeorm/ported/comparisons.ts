@@ -1,5 +1,5 @@
 /** Converts the values that a statement compares directly with a column, or rejects the comparison. */
-import { itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
+import { itemsOf, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { unquoteString } from '../../client/sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
 import { isArithmetic, resolve } from './expression-types.js';
@@ -8,7 +8,7 @@ import { requireOrdered } from './ordering.js';
 import type { Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
 import { familyOf, isEncoded, unsupported } from './stored-forms.js';
-import { branchesOf, COMPARISON, isSubquery, operandAt, partsOfCase } from './syntax.js';
+import { branchesOf, comparisonsIn, isList } from './syntax.js';
 import { isUtc, timestampSql } from './times.js';
 import type { ValueType } from './value-type.js';
 
@@ -16,26 +16,14 @@ const BY_ORDER = /^(?:[<>]=?|BETWEEN)$/;
 
 /** @param nodes one clause. Comparisons within its parentheses need another call. */
 export function convertComparisons(nodes: Nodes, scope: Scope, editor: StatementEditor): void {
-  if (keyword(nodes[0]) === 'CASE' && keyword(nodes[1]) !== 'WHEN') {
-    convertOperands(partsOfCase(nodes, /CASE|WHEN/), '=', scope, editor);
+  for (const { operator, operands } of comparisonsIn(nodes)) {
+    const [left = [], pattern = []] = operands;
+    if (operator !== 'LIKE')
+      convertOperands(operands, operator === 'CASE' ? '=' : operator, scope, editor);
+    // Without a left operand, it is the function like().
+    else if ((left.at(-1)?.kind ?? 'punctuation') !== 'punctuation')
+      addEscape(pattern, scope, editor);
   }
-  nodes.forEach((node, at) => {
-    const operator = keyword(node);
-    if (operator === 'NULLIF') convertOperands(itemsOf(nodes[at + 1]), operator, scope, editor);
-    if (!COMPARISON.test(operator)) return;
-    const left = operandAt(nodes, at - (keyword(nodes[at - 1]) === 'NOT' ? 2 : 1), -1);
-    let next = at + 1;
-    while (/^(?:NOT|DISTINCT|FROM)$/.test(keyword(nodes[next]))) next += 1;
-    const right = operandAt(nodes, next, 1);
-    if (operator === 'LIKE') {
-      // Without a left operand, it is the function like().
-      if ((left.at(-1)?.kind ?? 'punctuation') !== 'punctuation') addEscape(right, scope, editor);
-      return;
-    }
-    const others = operator === 'IN' && isList(right) ? itemsOf(right[0]) : [right];
-    if (operator === 'BETWEEN') others.push(operandAt(nodes, next + right.length + 1, 1));
-    convertOperands([left, ...others], operator, scope, editor);
-  });
 }
 
 /** The first operand with a known type determines the type of the others. */
@@ -129,16 +117,6 @@ export function roundArithmetic(value: Nodes, scope: Scope, editor: StatementEdi
 /** A separate function, so that a cached plan does not keep the statement's nodes alive. */
 function operandConversion(type: ValueType, isWrite: boolean): (value: unknown) => unknown {
   return (value) => type.operand(value, isWrite);
-}
-
-/** The operand of IN, or a row such as `(i.at, i.id)` in keyset pagination. */
-function isList([first, second]: Nodes): boolean {
-  return (
-    first?.kind === 'group' &&
-    second === undefined &&
-    !isSubquery(first) &&
-    keyword(first.nodes[0]) !== 'CASE'
-  );
 }
 
 /** In both databases, a backslash escapes the next character of a pattern, unless ESCAPE names another one. */

@@ -32,7 +32,7 @@ const UNKNOWN = '?';
 
 const SQLITE_CONSTRAINT_NOTNULL = 1299;
 
-/** @returns `error` itself without `portedFrom`, or if it means the same in every database */
+/** @returns `error` itself if it means the same in every database */
 export function toDriverError(
   error: Error,
   runner: QueryRunner,
@@ -40,10 +40,11 @@ export function toDriverError(
   parameters: readonly unknown[],
 ): Error {
   const from = portedFrom(runner.dataSource);
-  if (from === undefined || !isDqliteError(error)) return error;
+  if (!isDqliteError(error)) return error;
   const { code, message } = error;
-  if (code === 'CONSTRAINT') return toViolationError(error, from, runner, sql, parameters);
   const raised = code === 'SQL' ? raisedInvalid(message) : undefined;
+  if (from === undefined) return raised ? computedValueError(error, raised) : error;
+  if (code === 'CONSTRAINT') return toViolationError(error, from, runner, sql, parameters);
   if (raised?.kind === 'null') {
     const reason = `NOT NULL constraint failed: ${raised.reason}`;
     const notNull = Object.assign(copy(error, 'CONSTRAINT', reason), {
@@ -51,15 +52,17 @@ export function toDriverError(
     });
     return toViolationError(notNull, from, runner, sql, parameters);
   }
-  if (raised !== undefined) {
-    const text = `A computed value cannot be stored: ${raised.reason}`;
-    return withDriverFields(copy(error, 'INVALID_PARAMETER', text), from, raised);
-  }
+  if (raised !== undefined)
+    return withDriverFields(computedValueError(error, raised), from, raised);
   const text = suggestsOtherDialect(message) ? `${message}. ${NOT_TRANSLATED}` : message;
   if (code !== 'INVALID_PARAMETER') return text === message ? error : copy(error, code, text);
   const invalid = parameterizedSql(sql, parameters).values.find((it) => it instanceof InvalidValue);
   const kind = invalid && message.endsWith(invalid.reason) ? invalid.kind : 'syntax';
   return withDriverFields(copy(error, code, text), from, { kind });
+}
+
+function computedValueError(error: DqliteError, { reason }: InvalidValue): DqliteError {
+  return copy(error, 'INVALID_PARAMETER', `A computed value cannot be stored: ${reason}`);
 }
 
 function toViolationError(

@@ -3,16 +3,19 @@ import type { DataSource, EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { NOW } from '../column-types.js';
 import { valueTypeOf } from '../dialects/values.js';
+import { exactTypeOf } from '../exact/column-checks.js';
+import { ExactWalker } from '../exact/exact-walker.js';
 import { InvalidValue } from '../parameters.js';
 import { requireAllowed } from './differences.js';
-import type { PortedFrom } from './ported-from.js';
+import type { Dialect } from './ported-from.js';
+import { PortedWalker } from './ported-walker.js';
 import { columnNamed, type Columns, Scope } from './scope.js';
 import { StatementEditor } from './statement-editor.js';
-import { StatementWalker } from './statement-walker.js';
+import type { StatementWalker } from './statement-walker.js';
 import { familyOf } from './stored-forms.js';
 import { parseNodes } from './syntax.js';
 
-export function entityScope({ entityMetadatas }: DataSource, database: PortedFrom): Scope {
+export function entityScope({ entityMetadatas }: DataSource, database: Dialect): Scope {
   const scope = new Scope(database);
   // The root of an inheritance hierarchy has the columns of its children.
   for (const entity of entityMetadatas.filter(({ tableType }) => tableType !== 'entity-child')) {
@@ -25,6 +28,10 @@ export function entityScope({ entityMetadatas }: DataSource, database: PortedFro
   return scope;
 }
 
+export function walkerFor({ database }: Scope, editor: StatementEditor): StatementWalker {
+  return database === 'sqlite' ? new ExactWalker(editor) : new PortedWalker(editor);
+}
+
 function columnsOf(entity: EntityMetadata, scope: Scope): Columns {
   const selected = viewColumns(entity, scope);
   return entity.columns
@@ -35,7 +42,7 @@ function columnsOf(entity: EntityMetadata, scope: Scope): Columns {
       let defaultSql: string | undefined;
       return {
         name: column.databaseName,
-        type: valueTypeOf(column) ?? source?.type,
+        type: valueTypeOf(column) ?? exactTypeOf(column) ?? source?.type,
         isNullable: column.isNullable || isView,
         origin: isView ? source?.origin : column,
         isSqlite: source?.isSqlite,
@@ -76,7 +83,7 @@ function viewColumns(
   // Register an empty list first, because a view that a migration creates may select from itself.
   scope.tables.set(tablePath.toLowerCase(), () => []);
   const editor = new StatementEditor(sql, 'view');
-  const columns = new StatementWalker(editor).visit(parseNodes(sql), scope);
+  const columns = walkerFor(scope, editor).visit(parseNodes(sql), scope);
   requireAllowed(dataSource, editor.differences);
   return columns;
 }

@@ -2,7 +2,7 @@
 import { is, keyword, nameOf, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { countType, totalType } from './aggregates.js';
 import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
-import type { PortedFrom } from './ported-from.js';
+import type { Dialect } from './ported-from.js';
 import { type Column, columnNamed, type Columns, type Scope, UNKNOWN } from './scope.js';
 import { familyOf, isEncoded } from './stored-forms.js';
 import { branchesOf, identifier } from './syntax.js';
@@ -71,7 +71,7 @@ function isLocal(list: Nodes): boolean {
   return zones.at(-1) === 'localtime';
 }
 
-function clockColumn(word: string, database: PortedFrom): Column | undefined {
+function clockColumn(word: string, database: Dialect): Column | undefined {
   const clock = { database, name: `that ${word} computes` };
   if (word === 'CURRENT_DATE') return { ...UNKNOWN, type: dateType({ ...clock, type: 'date' }) };
   if (word !== 'CURRENT_TIMESTAMP') return undefined;
@@ -79,7 +79,7 @@ function clockColumn(word: string, database: PortedFrom): Column | undefined {
 }
 
 /** The type that holds the values of all these columns, as the result of UNION or CASE does. */
-export function commonType(columns: Columns, database: PortedFrom): MaybeType {
+export function commonType(columns: Columns, database: Dialect): MaybeType {
   const types = columns.filter(({ sql }) => sql?.toUpperCase() !== 'NULL').map(({ type }) => type);
   const kinds = new Set(types.map((type) => type?.declaration.type));
   // MySQL turns enums into text here.
@@ -108,7 +108,7 @@ export function isArithmetic(expression: Nodes): boolean {
   return expression.some((node) => /^[-+*/%]$/.test(keyword(node)));
 }
 
-function literalType(text: string, database: PortedFrom): MaybeType {
+function literalType(text: string, database: Dialect): MaybeType {
   const [match, fraction] = /^\d{1,9}(?:\.(\d+))?$/.exec(text) ?? [];
   if (match === undefined) return undefined;
   if (fraction) return decimalType({ database, name, type: 'decimal', scale: fraction.length });
@@ -156,11 +156,7 @@ function scaleOf(column: MaybeType): number {
   return type in INTEGER_BITS ? 0 : Number.NaN;
 }
 
-function numericType(
-  operands: readonly MaybeType[],
-  scale: number,
-  database: PortedFrom,
-): MaybeType {
+function numericType(operands: readonly MaybeType[], scale: number, database: Dialect): MaybeType {
   if (Number.isNaN(scale)) return anyNumber(database);
   const has = (type: string): boolean => operands.some((it) => it?.declaration.type === type);
   if (!has('decimal'))
@@ -175,7 +171,7 @@ function numericType(
 }
 
 /** A number that is returned as SQLite computes it. SQLite would consider it less than any string, such as '10'. */
-function anyNumber(database: PortedFrom, scale?: number): ValueType {
+function anyNumber(database: Dialect, scale?: number): ValueType {
   return valueType({ database, name, type: 'number', scale }, { encode: parseNumber });
 }
 

@@ -155,8 +155,9 @@ export function exactDecimalSql(value: string, scale: number | undefined): strin
   return scale && scale <= EXACT_DIGITS ? `(round((${value}) * 1e${scale}) / 1e${scale})` : value;
 }
 
-function inexact(column: Declaration): InvalidValue {
-  const advice = "round the value, or store its smallest unit in a 'bigint' column";
+export function inexact(column: Declaration): InvalidValue {
+  const advice =
+    "round the value, store its smallest unit in a 'bigint' column, or use a 'text' column";
   return needs(
     column,
     `at most ${EXACT_DIGITS} significant digits to stay exact; ${advice}`,

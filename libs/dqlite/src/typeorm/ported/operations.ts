@@ -6,7 +6,7 @@ import { roundArithmetic } from './comparisons.js';
 import { isSqliteCall, resolve, TEXT_FUNCTION } from './expression-types.js';
 import { convertJsonValues } from './json-values.js';
 import { INTEGER_BITS } from './numbers.js';
-import type { PortedFrom } from './ported-from.js';
+import type { Dialect } from './ported-from.js';
 import type { Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
 import { familyOf, type Operation, operandSql, unsupported, type Use } from './stored-forms.js';
@@ -158,7 +158,7 @@ function roundOperands(expression: Nodes, scope: Scope, editor: StatementEditor)
 }
 
 /** Unconverted, a `Date` is sent as UTC text. Both databases read the parameter as an instant. */
-function localDay(database: PortedFrom): (value: unknown) => unknown {
+function localDay(database: Dialect): (value: unknown) => unknown {
   const declaration = { database, name: 'that DATE() computes', type: 'timestamptz' };
   const time = timestampType(declaration);
   return (value) => {

@@ -4,14 +4,14 @@
  */
 import type { DataSource, EntityMetadata, ObjectLiteral } from 'typeorm';
 import { contentsOf, flatten, keyword, type Nodes } from '../../client/sql/sql-tree.js';
+import { statementFilter } from '../exact/statement-filter.js';
 import { type Difference, requireAllowed } from './differences.js';
-import { entityScope } from './entity-scope.js';
+import { entityScope, walkerFor } from './entity-scope.js';
 import type { StoredCalls } from './functions.js';
 import { portedFrom } from './ported-from.js';
 import type { Columns, Scope } from './scope.js';
 import { sqlCache } from './sql-cache.js';
 import { type Derivation, StatementEditor } from './statement-editor.js';
-import { StatementWalker } from './statement-walker.js';
 import { callsIn } from './stored-calls.js';
 import { parseNodes } from './syntax.js';
 
@@ -22,7 +22,7 @@ export type RowConversion = (row: Record<string, unknown>) => void;
 export interface NamedStatement {
   readonly sql: string;
   readonly parameters: ObjectLiteral;
-  readonly convertRow?: RowConversion;
+  readonly convertRow?: RowConversion | undefined;
   /** The statement before its conversion. */
   readonly original?: NamedStatement;
 }
@@ -33,16 +33,20 @@ interface Plan {
   readonly parameters: ReadonlyMap<string, Derivation>;
   readonly differences: readonly Difference[];
   readonly results: Columns;
-  readonly convertRow: RowConversion;
+  readonly convertRow?: RowConversion | undefined;
 }
 
-type Planner = (sql: string, stored?: StoredCalls) => Plan;
+const UNCHANGED: Plan = { sql: '', parameters: new Map(), differences: [], results: [] };
+
+interface Planner {
+  readonly schema: Scope;
+  plan(sql: string, stored?: StoredCalls): Plan;
+}
 
 const planners = new WeakMap<readonly EntityMetadata[], Planner>();
 
 /**
  * @param stored the calls that must keep the form that they have in the schema
- * @returns the statement itself if the data source has no `portedFrom`
  * @throws DqliteError `MISUSE` if the statement relies on an order or an operation that SQLite cannot reproduce,
  * or `RESULT_MAY_DIFFER` if that affects only some data
  */
@@ -51,8 +55,8 @@ export function portStatement(
   dataSource: DataSource,
   stored?: StoredCalls,
 ): NamedStatement {
-  const plan = plannerOf(dataSource)?.(statement.sql, stored);
-  if (plan === undefined) return statement;
+  const plan = plannerOf(dataSource).plan(statement.sql, stored);
+  if (plan === UNCHANGED) return statement;
   requireAllowed(dataSource, plan.differences);
   const parameters =
     plan.parameters.size === 0 ? statement.parameters : { ...statement.parameters };
@@ -60,19 +64,27 @@ export function portStatement(
   return { sql: plan.sql, parameters, convertRow: plan.convertRow, original: statement };
 }
 
-/** The columns that a query returns. Empty if the data source has no `portedFrom`. */
+/** The columns that a query returns, for a data source with `portedFrom`. */
 export function resultsOf(sql: string, dataSource: DataSource): Columns {
-  return plannerOf(dataSource)?.(sql).results ?? [];
+  return plannerOf(dataSource).plan(sql).results;
 }
 
-function plannerOf(dataSource: DataSource): Planner | undefined {
-  const database = portedFrom(dataSource);
-  if (database === undefined) return undefined;
+/** The columns of a view, with the types that its query gives them. */
+export function columnsOfView({ dataSource, tablePath }: EntityMetadata): Columns | undefined {
+  return plannerOf(dataSource).schema.table(tablePath.toLowerCase());
+}
+
+function plannerOf(dataSource: DataSource): Planner {
   let planner = planners.get(dataSource.entityMetadatas);
   if (planner === undefined) {
-    const schema = entityScope(dataSource, database);
-    const plans = sqlCache((sql) => planOf(sql, schema));
-    planner = (sql, stored) => (stored ? planOf(sql, schema, stored) : plans.memo(sql));
+    const database = portedFrom(dataSource);
+    const schema = entityScope(dataSource, database ?? 'sqlite');
+    const needsPlan = database ? undefined : statementFilter(dataSource.entityMetadatas);
+    const plans = sqlCache((sql) => (needsPlan?.(sql) === false ? UNCHANGED : planOf(sql, schema)));
+    planner = {
+      schema,
+      plan: (sql, stored) => (stored ? planOf(sql, schema, stored) : plans.memo(sql)),
+    };
     planners.set(dataSource.entityMetadatas, planner);
   }
   return planner;
@@ -83,13 +95,13 @@ function planOf(sql: string, schema: Scope, stored?: StoredCalls): Plan {
   const isWrite = nodes.some((node) => /^(?:INSERT|UPDATE|DELETE)$/.test(keyword(node)));
   const editor = new StatementEditor(sql, isWrite ? 'write' : 'query');
   if (stored) keepStoredCalls(nodes, stored, editor);
-  const results = new StatementWalker(editor).visit(nodes, schema);
+  const results = walkerFor(schema, editor).visit(nodes, schema);
   return {
     sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
     parameters: editor.parameters,
     differences: editor.differences,
     results,
-    convertRow: rowConversion(results),
+    convertRow: schema.database === 'sqlite' ? undefined : rowConversion(results),
   };
 }
 

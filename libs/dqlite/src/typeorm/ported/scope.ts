@@ -2,7 +2,7 @@
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { Nodes, SqlNode } from '../../client/sql/sql-tree.js';
 import type { InvalidValue } from '../parameters.js';
-import type { PortedFrom } from './ported-from.js';
+import type { Dialect } from './ported-from.js';
 import type { ValueType } from './value-type.js';
 
 /** A column of a table or of a result. */
@@ -49,7 +49,7 @@ export class Scope {
   isCompound = false;
 
   constructor(
-    readonly database: PortedFrom,
+    readonly database: Dialect,
     private readonly outer?: Scope,
   ) {}
 

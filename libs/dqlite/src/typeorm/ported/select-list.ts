@@ -46,13 +46,14 @@ function aliasName(alias: SqlNode, { database }: Scope, editor: StatementEditor)
   if (alias.kind === 'quoted') return alias.text;
   const written = editor.textOf([alias]);
   if (alias.kind === 'string') return unquoteString(written);
-  if (database === 'mysql') return written;
+  if (database !== 'postgres') return written;
   editor.replace([alias], written.toLowerCase());
   return written.toLowerCase();
 }
 
 /** PostgreSQL names the result of a function after the function. MySQL and SQLite use the text of the call. */
 function nameCall(item: Nodes, { database }: Scope, editor: StatementEditor): string | undefined {
+  if (database === 'sqlite') return undefined;
   const [call, list] = item;
   if (item.length !== 2 || call?.kind !== 'word' || list?.kind !== 'group') return undefined;
   const text = editor.textOf(item);

@@ -82,7 +82,7 @@ export class StatementEditor {
   /**
    * Converts the value of a parameter, of a list such as `:...ids`, or of a string literal.
    *
-   * @param isList whether an array is a list even without the three dots
+   * @param isList whether an array, given or converted, is a list even without the three dots
    * @returns false if the nodes are any other expression
    */
   convert(nodes: Nodes, conversion: Conversion, isList = false): boolean {
@@ -91,7 +91,7 @@ export class StatementEditor {
     if (text.startsWith("'")) {
       this.replace(
         nodes,
-        this.bind(() => conversion(unquoteString(text))),
+        this.bind(() => conversion(unquoteString(text)), isList ? '...' : ''),
       );
       return true;
     }
@@ -109,7 +109,7 @@ function converted(name: string, isList: boolean, conversion: Conversion): Deriv
     const convert = (value: unknown): unknown =>
       value === null || value === undefined ? value : conversion(value);
     const value: unknown = parameters[name];
-    return isList && Array.isArray(value) ? value.map(convert) : convert(value);
+    return isList && Array.isArray(value) ? value.flatMap(convert) : convert(value);
   };
 }
 

@@ -1,19 +1,7 @@
-/** Finds the places where a statement compares, assigns, sorts or returns a column. */
+/** Resolves the names in a statement, and passes its expressions and assignments to the conversions of a subclass. */
 import { type Group, is, itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
-import { sqliteCollation } from '../dialects/types.js';
-import { exactTotalSql } from './aggregates.js';
-import {
-  addOmitted,
-  convertAssignment,
-  convertInsertedRows,
-  convertSelectedValues,
-} from './assignments.js';
-import { convertComparisons } from './comparisons.js';
-import { commonType, resolve } from './expression-types.js';
-import { toRowCount } from './limits.js';
-import { convertCall, convertOperators, findSearches } from './operations.js';
-import { adjustOrder, requireOrdered } from './ordering.js';
-import { columnNamed, type Columns, Scope, UNKNOWN } from './scope.js';
+import { commonType } from './expression-types.js';
+import { type Column, columnNamed, type Columns, Scope, UNKNOWN } from './scope.js';
 import { selectedColumns } from './select-list.js';
 import type { StatementEditor } from './statement-editor.js';
 import { clausesOf, identifier, isFunctionName, isSubquery } from './syntax.js';
@@ -21,8 +9,31 @@ import { clausesOf, identifier, isFunctionName, isSubquery } from './syntax.js';
 const NOT_AN_ALIAS = /^(?:ON|USING|INNER|LEFT|RIGHT|FULL|CROSS|NATURAL|DEFAULT)$/;
 
 /** It changes the parts of an expression before the whole, as the editor requires. */
-export class StatementWalker {
-  constructor(private readonly editor: StatementEditor) {}
+export abstract class StatementWalker {
+  constructor(protected readonly editor: StatementEditor) {}
+
+  /** @param nodes one clause, whose parentheses have been visited */
+  protected abstract convertExpressions(nodes: Nodes, scope: Scope): void;
+
+  /** @param previous SQL for the value that is replaced */
+  protected abstract convertAssignment(
+    column: Column | undefined,
+    value: Nodes,
+    previous: string,
+    scope: Scope,
+  ): void;
+
+  /** Visits the query of INSERT ... SELECT. */
+  protected abstract visitInsertedQuery(columns: Columns, query: Nodes, scope: Scope): void;
+
+  /** @param nodes the name of the function, its parentheses, and the next node */
+  protected convertCall?(nodes: Nodes, argument: Nodes, scope: Scope): void;
+
+  /** Is called for a subquery that is used as a value. */
+  protected convertSubquery?(subquery: Group, columns: Columns): void;
+
+  /** @param insert the list of columns and the rows, or DEFAULT VALUES */
+  protected addOmitted?(omitted: Columns, insert: Nodes): void;
 
   /**
    * Visits a statement or a subquery, and returns the columns of its result.
@@ -83,17 +94,16 @@ export class StatementWalker {
       for (const row of rows) {
         itemsOf(row).forEach((value, at) => {
           this.visitExpressions(value, scope);
-          convertAssignment(columns[at], value, 'NULL', scope, this.editor);
+          this.convertAssignment(columns[at], value, 'NULL', scope);
         });
       }
     } else {
-      convertSelectedValues(columns, rows, this.editor);
-      convertInsertedRows(columns, this.visit(rows, scope), rows, this.editor);
+      this.visitInsertedQuery(columns, rows, scope);
     }
     // Without a list, the rows have a value for every column.
     if (columns.length === 0 && !is(into[start - 1], 'DEFAULT')) return;
     const omitted = table?.filter(({ name }) => !columnNamed(columns, name?.toLowerCase()));
-    addOmitted(omitted ?? [], into.slice(start - 1), this.editor);
+    this.addOmitted?.(omitted ?? [], into.slice(start - 1));
   }
 
   private visitAssignment(assignment: Nodes, table: Columns | undefined, scope: Scope): void {
@@ -101,60 +111,31 @@ export class StatementWalker {
     const value = assignment.slice(2);
     this.visitExpressions(value, scope);
     const previous = this.editor.textOf(assignment.slice(0, 1));
-    convertAssignment(column, value, previous, scope, this.editor);
+    this.convertAssignment(column, value, previous, scope);
   }
 
-  private visitClause(name: string, nodes: Nodes, scope: Scope): void {
+  protected visitClause(name: string, nodes: Nodes, scope: Scope): void {
     // Leave the target of an upsert unchanged, because it must have the text of its index.
-    if (name === 'CONFLICT') return;
-    this.visitExpressions(nodes, scope);
-    if (name === 'LIMIT') for (const node of nodes) this.editor.convert([node], toRowCount);
-    if (name !== 'ORDER') return;
-    for (const term of split(nodes.slice(1))) adjustOrder(term, scope, this.editor);
+    if (name !== 'CONFLICT') this.visitExpressions(nodes, scope);
   }
 
-  private visitExpressions(nodes: Nodes, scope: Scope): void {
-    findSearches(nodes, scope);
+  protected visitExpressions(nodes: Nodes, scope: Scope): void {
     nodes.forEach((node, at) => {
       if (node.kind !== 'group') return;
       if (isSubquery(node)) {
         // A subquery that fills its parentheses may be the list of an IN.
         const isValue = nodes.length > 1 && !is(nodes[at - 1], 'IN', 'EXISTS');
-        if (!scope.subqueries.has(node)) this.visitOperand(node, isValue, scope);
+        if (scope.subqueries.has(node)) return;
+        const columns = this.visitSubquery(node, scope);
+        if (isValue) this.convertSubquery?.(node, columns);
         return;
       }
       // Windows and filters have clauses too.
       for (const [name, inner] of clausesOf(node.nodes)) this.visitClause(name, inner, scope);
       if (isFunctionName(nodes[at - 1]))
-        this.visitCall(nodes.slice(at - 1, at + 2), node.nodes, scope);
+        this.convertCall?.(nodes.slice(at - 1, at + 2), node.nodes, scope);
     });
-    convertOperators(nodes, scope, this.editor);
-    convertComparisons(nodes, scope, this.editor);
-  }
-
-  /** @param nodes the name of the function, its parentheses, and the next node */
-  private visitCall(nodes: Nodes, argument: Nodes, scope: Scope): void {
-    const [call = '', , next = ''] = nodes.map(keyword);
-    convertCall(nodes.slice(0, 2), scope, this.editor);
-    const { type } = /^(?:MIN|MAX|SUM|AVG)$/.test(call) ? resolve(argument, scope) : UNKNOWN;
-    if (type === undefined) return;
-    if (call !== 'SUM' && call !== 'AVG') {
-      requireOrdered(type);
-    } else if (!/^(?:OVER|FILTER)$/.test(next) && keyword(argument[0]) !== 'DISTINCT') {
-      const exact = exactTotalSql(
-        call,
-        `(${this.editor.editedTextOf(argument)})`,
-        type.declaration,
-      );
-      if (exact !== undefined) this.editor.replace(nodes.slice(0, 2), exact);
-    }
-  }
-
-  /** SQLite does not pass the collation of a column through a subquery that yields one value. */
-  private visitOperand(subquery: Group, isValue: boolean, scope: Scope): void {
-    const [{ origin } = UNKNOWN, other] = this.visitSubquery(subquery, scope);
-    if (!isValue || other !== undefined || origin === undefined) return;
-    if (sqliteCollation(origin) === 'NOCASE') this.editor.wrap([subquery], '', ' COLLATE NOCASE ');
+    this.convertExpressions(nodes, scope);
   }
 
   private visitSubquery(group: Group, scope: Scope): Columns {

@@ -89,6 +89,41 @@ export function operandAt(
   return direction > 0 ? operand : operand.toReversed();
 }
 
+export interface Comparison {
+  /** Without NOT. It is CASE or NULLIF for the comparisons of those expressions. */
+  readonly operator: string;
+  /** The left operand, followed by the right one, the items of IN, or the bounds of BETWEEN. */
+  readonly operands: readonly Nodes[];
+}
+
+/** @param nodes one clause. Comparisons within its parentheses need another call. */
+export function* comparisonsIn(nodes: Nodes): Generator<Comparison> {
+  if (keyword(nodes[0]) === 'CASE' && keyword(nodes[1]) !== 'WHEN')
+    yield { operator: 'CASE', operands: partsOfCase(nodes, /CASE|WHEN/) };
+  for (const [at, node] of nodes.entries()) {
+    const operator = keyword(node);
+    if (operator === 'NULLIF') yield { operator, operands: itemsOf(nodes[at + 1]) };
+    if (!COMPARISON.test(operator)) continue;
+    const left = operandAt(nodes, at - (keyword(nodes[at - 1]) === 'NOT' ? 2 : 1), -1);
+    let next = at + 1;
+    while (/^(?:NOT|DISTINCT|FROM)$/.test(keyword(nodes[next]))) next += 1;
+    const right = operandAt(nodes, next, 1);
+    const others = operator === 'IN' && isList(right) ? itemsOf(right[0]) : [right];
+    if (operator === 'BETWEEN') others.push(operandAt(nodes, next + right.length + 1, 1));
+    yield { operator, operands: [left, ...others] };
+  }
+}
+
+/** The operand of IN, or a row such as `(i.at, i.id)` in keyset pagination. */
+export function isList([first, second]: Nodes): boolean {
+  return (
+    first?.kind === 'group' &&
+    second === undefined &&
+    !isSubquery(first) &&
+    keyword(first.nodes[0]) !== 'CASE'
+  );
+}
+
 /** Whether the node before a pair of parentheses is the name of a function, and not a keyword. */
 export function isFunctionName(node: SqlNode | undefined): boolean {
   return node?.kind === 'word' && !ENDS.arithmetic(node.text);

@@ -2,12 +2,12 @@
 import { DateUtils } from '../compat/utilities.js';
 import type { Codec } from '../dialects/types.js';
 import { type InvalidKind, InvalidValue } from '../parameters.js';
-import type { PortedFrom } from './ported-from.js';
+import type { Dialect } from './ported-from.js';
 import { raiseInvalid } from './value-errors.js';
 
 /** A column as the original database declares it. */
 export interface Declaration {
-  readonly database: PortedFrom;
+  readonly database: Dialect;
   /** The entity and the property, for error messages. */
   readonly name: string;
   /** One name for all synonyms of the type. */
@@ -85,7 +85,7 @@ export function parameterText(value: unknown, { database }: Declaration): string
   return database === 'postgres' && !Array.isArray(value) ? JSON.stringify(value) : undefined;
 }
 
-function localText(date: Date, database: PortedFrom): string | undefined {
+function localText(date: Date, database: Dialect): string | undefined {
   // Reject other years, of which TypeORM would keep only the last four digits.
   if (!(date.getFullYear() >= 1 && date.getFullYear() <= 9999)) return undefined;
   const day = DateUtils.mixedDateToDateString(date);
