@@ -35,6 +35,7 @@ import {
 } from '../dialects/types.js';
 import { codecOf, decodeValue, encodeValue } from '../dialects/values.js';
 import { exactTypeOf } from '../exact/column-checks.js';
+import { bindIncrement } from '../exact/increments.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { JoinedQueryRunner } from '../joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
@@ -194,12 +195,11 @@ export class PooledDriver extends AbstractSqliteDriver {
 
   /** Returns the same SQL as the base class. See {@link displaySql} for the SQL that is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
-    const adjusted = adjustWrite(sql, this.dataSource.entityMetadatas);
-    return displaySql(
-      sql,
-      parameters,
-      portStatement({ sql: adjusted, parameters }, this.dataSource),
-    );
+    const { dataSource } = this;
+    const given = { sql, parameters };
+    const bound = portedFrom(dataSource) ? given : bindIncrement(given);
+    const adjusted = { ...bound, sql: adjustWrite(bound.sql, dataSource.entityMetadatas) };
+    return displaySql(sql, parameters, portStatement(adjusted, dataSource));
   }
 
   /**

@@ -64,7 +64,7 @@ export class ExactWalker extends StatementWalker {
     const computed = branchesOf(value).filter((it) => !this.convertStored(it, type));
     if (computed.length === 0 || type.encodeSql === undefined) return;
     const terms = split(value, /^[+-]$/);
-    // Bind the numbers of a sum, so that increments share one prepared statement. That would change `size / -2.0`.
+    // Check the constants of a sum. Binding them would change another expression, such as `size / -2.0`.
     const isSum = terms.length > 1 && terms.every((it) => it.at(-1)?.kind !== 'punctuation');
     if (isSum) for (const term of terms) this.convertStored(term, type, 'highest');
     const [first = [], ...others] = terms;
