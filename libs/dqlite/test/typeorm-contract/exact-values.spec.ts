@@ -1,6 +1,7 @@
 /** Contract: without `portedFrom`, a number or a date is stored and compared exactly, or the statement is rejected. */
 import * as fc from 'fast-check';
 import {
+  ArrayContains,
   Between,
   Column,
   Entity,
@@ -15,6 +16,7 @@ import {
   PrimaryColumn,
   Raw,
   type Repository,
+  UpdateDateColumn,
   ViewColumn,
   ViewEntity,
 } from 'typeorm';
@@ -43,6 +45,13 @@ class Item {
   @Column('date', { nullable }) day!: string;
   @Column('date', { utc: true, nullable }) utcDay!: string;
   @Column('time', { nullable }) clock!: string;
+}
+
+@Entity('note')
+class Note {
+  @PrimaryColumn('integer') id!: number;
+  @Column('text') text!: string;
+  @UpdateDateColumn() updated!: Date;
 }
 
 @ViewEntity('recent', { expression: 'SELECT id, at AS time, date(at) AS day FROM item' })
@@ -134,7 +143,7 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
   let items: Repository<ObjectLiteral>;
 
   beforeAll(async () => {
-    source = await databases.open({ entities: [Item, Recent] });
+    source = await databases.open({ entities: [Item, Note, Recent] });
     items = source.getRepository(Item);
   });
   beforeEach(() => items.clear());
@@ -316,6 +325,27 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
     expect(await where('i.day < :time', { time })).toEqual([0]);
     expect(await find({ day: Between('2026-01-31T10:00Z', '2026-01-31T11:00Z') })).toEqual([1]);
     expect(await find({ clock: time })).toEqual([1]);
+  });
+
+  it('sets the update date in an upsert, unless it is given', async () => {
+    const notes = source.getRepository(Note);
+    const old = { id: 1, text: 'old', updated: new Date(0) };
+    await notes.upsert({ id: 1, text: 'first' }, ['id']);
+    await notes.upsert({ ...old }, ['id']);
+    expect(await notes.find()).toEqual([old]);
+    await notes.upsert({ id: 1, text: 'new' }, ['id']);
+    expect(await notes.countBy({ updated: MoreThan(old.updated) })).toBe(1);
+  });
+
+  it('searches all dimensions of an array', async () => {
+    await items.insert({
+      id: 1,
+      prices: [
+        [1, 2],
+        [3, 4],
+      ],
+    });
+    expect(await find({ prices: ArrayContains([2, 3]) })).toEqual([1]);
   });
 
   it('follows a column through a view and a subquery, and leaves computed values alone', async () => {

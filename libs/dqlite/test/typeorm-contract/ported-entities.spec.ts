@@ -190,6 +190,17 @@ describe.each(ENGINES)('builders of a ported application on $name', (engine) => 
     expect(await update({ name: () => 'upper(name)' }).execute()).toMatchObject({ affected: 3 });
   });
 
+  it('rejects an assignment that would see the new value of a column on MySQL', async () => {
+    const values = { name: () => "name || '!'", slot: () => 'length(name)' };
+    const companies = (await open('mysql')).getRepository(Company);
+    await expect(companies.updateAll(values)).rejects.toThrow("add 'slot = length(name)'");
+    const unrelated = { name: () => 'upper(name)', slot: () => 'slot + 10' };
+    expect(await companies.updateAll(unrelated)).toMatchObject({ affected: 3 });
+    expect(await companies.updateAll({ name: () => 'slot', slot: null })).toMatchObject({
+      affected: 3,
+    });
+  });
+
   it.each(['READ COMMITTED', 'REPEATABLE READ'] as const)('accepts the level %s', async (level) => {
     expect(await shared.mysql.transaction(level, (it) => it.count(Company))).toBe(3);
   });

@@ -63,9 +63,10 @@ export function storedCondition(
     if (column === undefined || !isArrayColumn(column)) {
       throw unsupported('An array operator', path, "it needs a column with 'array: true'");
     }
-    const elements = database === undefined ? elementsOf : portedElementsOf;
+    // On PostgreSQL, a NULL element equals nothing, like a random blob.
+    const element = database ? 'coalesce("each"."atom", randomblob(16))' : '"each"."atom"';
     const array = valueTypeOf(column)?.operand(operand, false) ?? encode(operand, column, codec);
-    const sql = test(elements(path), elements(bind(array)));
+    const sql = test(elementsOf(path, element), elementsOf(bind(array), element));
     return Raw(() => `(CASE WHEN ${path} IS NOT NULL THEN ${sql} END)`);
   }
   // For a virtual column, nestjs-paginate passes a name without an alias, and then replaces the condition's operands.
@@ -88,14 +89,12 @@ function encode(value: unknown, column: ColumnMetadata | undefined, codec?: Code
   return column?.enum && !column.isArray ? value : codec.encode(value);
 }
 
-/** The inner SELECT keeps a column named `value` or `key` from being read as a column of `json_each`. */
-function elementsOf(array: string): string {
-  return `SELECT "each"."value" FROM (SELECT ${array} AS "json") "array", json_each("array"."json") "each"`;
-}
-
-/** PostgreSQL searches all dimensions of an array, and a NULL element equals nothing, like a random blob. */
-function portedElementsOf(array: string): string {
-  return `SELECT coalesce("each"."atom", randomblob(16)) FROM (SELECT ${array} AS "json") "array", json_tree("array"."json") "each" WHERE "each"."type" != 'array'`;
+/**
+ * PostgreSQL searches all dimensions of an array. The inner SELECT keeps a column named `value` or `key` from being read
+ * as a column of `json_tree`.
+ */
+function elementsOf(array: string, element: string): string {
+  return `SELECT ${element} FROM (SELECT ${array} AS "json") "array", json_tree("array"."json") "each" WHERE "each"."type" != 'array'`;
 }
 
 function unsupported(operator: string, path: string, advice: string): DqliteError {

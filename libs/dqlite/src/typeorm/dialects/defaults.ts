@@ -74,9 +74,9 @@ export function defaultInUtc(sql: string): string {
 
 /** Whether every UPDATE of a row sets the column to the current time, as MySQL's `ON UPDATE` does. */
 export function isSetOnUpdate(column: ColumnMetadata): boolean {
-  // TypeORM sets the update date itself, except in an upsert on SQLite. The mapped timestamp types follow PostgreSQL in
-  // that case.
-  if (column.isUpdateDate) return mappedType(column.type) === 'datetime';
+  // TypeORM sets the update date itself, except in an upsert on SQLite.
+  if (column.isUpdateDate)
+    return column.type === Date || (mappedType(column.type) ?? column.type) === 'datetime';
   if (!holdsTime(column)) return false;
   const clause =
     column.onUpdate ??

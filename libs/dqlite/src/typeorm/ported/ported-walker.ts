@@ -1,5 +1,6 @@
 /** Applies the conversions of `portedFrom` wherever a statement compares, assigns, sorts or returns a column. */
 import { type Group, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
+import { NOW } from '../column-types.js';
 import { sqliteCollation } from '../dialects/types.js';
 import { exactTotalSql } from './aggregates.js';
 import {
@@ -15,6 +16,7 @@ import { convertCall, convertOperators, findSearches } from './operations.js';
 import { adjustOrder, requireOrdered } from './ordering.js';
 import { type Column, type Columns, type Scope, UNKNOWN } from './scope.js';
 import { StatementWalker } from './statement-walker.js';
+import { identifier, isSubquery } from './syntax.js';
 
 export class PortedWalker extends StatementWalker {
   protected override visitClause(name: string, nodes: Nodes, scope: Scope): void {
@@ -41,6 +43,22 @@ export class PortedWalker extends StatementWalker {
     scope: Scope,
   ): void {
     convertAssignment(column, value, previous, scope, this.editor);
+  }
+
+  /** MySQL evaluates the assignments from left to right, so an expression sees the new values of earlier ones. */
+  protected override checkUpdate(assignments: readonly Nodes[], { database }: Scope): void {
+    if (database !== 'mysql') return;
+    const assigned = new Set<string | undefined>();
+    for (const assignment of assignments) {
+      const [column, , ...value] = assignment;
+      const name = columnNamesIn(value).find((it) => assigned.has(it) && it !== identifier(column));
+      if (name !== undefined) {
+        const reason = `SQLite reads the old value of ${name}; repeat its new value here, or use two updates`;
+        this.editor.addDifference(this.editor.textOf(assignment), reason);
+      }
+      // Skip the assignments for `onUpdate`, which precede those of the application.
+      if (this.editor.textOf(value) !== NOW) assigned.add(identifier(column));
+    }
   }
 
   protected visitInsertedQuery(columns: Columns, query: Nodes, scope: Scope): void {
@@ -77,4 +95,12 @@ export class PortedWalker extends StatementWalker {
     if (other !== undefined || origin === undefined) return;
     if (sqliteCollation(origin) === 'NOCASE') this.editor.wrap([subquery], '', ' COLLATE NOCASE ');
   }
+}
+
+/** The names in an expression, without those of its functions and subqueries. */
+function columnNamesIn(nodes: Nodes): string[] {
+  return nodes.flatMap((node, at) => {
+    if (node.kind === 'group') return isSubquery(node) ? [] : columnNamesIn(node.nodes);
+    return nodes[at + 1]?.kind === 'group' && node.kind === 'word' ? [] : (identifier(node) ?? []);
+  });
 }

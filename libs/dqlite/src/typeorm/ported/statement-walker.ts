@@ -32,6 +32,8 @@ export abstract class StatementWalker {
   /** Is called for a subquery that is used as a value. */
   protected convertSubquery?(subquery: Group, columns: Columns): void;
 
+  protected checkUpdate?(assignments: readonly Nodes[], scope: Scope): void;
+
   /** @param insert the list of columns and the rows, or DEFAULT VALUES */
   protected addOmitted?(omitted: Columns, insert: Nodes): void;
 
@@ -67,6 +69,7 @@ export abstract class StatementWalker {
         this.visitInsert(nodes, target, outer);
       } else if (name === 'SET') {
         for (const assignment of split(nodes)) this.visitAssignment(assignment, target, scope);
+        if (clauses.some(([it]) => it === 'UPDATE')) this.checkUpdate?.(split(nodes), scope);
       } else if (name !== 'WITH') {
         this.visitClause(name, nodes, scope);
       }
