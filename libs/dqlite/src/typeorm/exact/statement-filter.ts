@@ -23,7 +23,7 @@ export function statementFilter(entities: readonly EntityMetadata[]): (sql: stri
   const assigned = namesOf(columns, (column) => !column.isVersion && !!exactTypeOf(column));
   const isNamed = new RegExp(String.raw`(?<![a-z\d])${compared}(?!\w)`, 'i');
   const isComputed = new RegExp(
-    String.raw`(?:SET|,) ["\`]${assigned}["\`] = (?!(?::orm_param_\d+|EXCLUDED\.\S+|strftime\([^)]*\))(?:,| WHERE|$))`,
+    String.raw`(?:SET|,) ["\`]${assigned}["\`] = (?!(?::orm_param_\d+|EXCLUDED\.\S+|strftime\([^)]*\))(?:,| WHERE| RETURNING|$))`,
   );
   return (sql) => {
     if (isComputed.test(sql)) return true;
