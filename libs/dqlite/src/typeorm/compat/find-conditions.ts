@@ -12,6 +12,8 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../errors/index.js';
 import type { Codec } from '../dialects/types.js';
 import { codecOf, isArrayColumn, valueTypeOf } from '../dialects/values.js';
+import { isExact } from '../exact/exact-type.js';
+import { exactOperator } from '../exact/operators.js';
 import { portOperator } from '../ported/operators.js';
 import { portedFrom } from '../ported/ported-from.js';
 import { conditionColumn } from './condition-columns.js';
@@ -50,7 +52,8 @@ export function storedCondition(
   if (type === 'jsonContains') {
     throw unsupported('JsonContains()', path, 'use Raw() with json_extract()');
   }
-  const database = portedFrom(builder.dataSource);
+  const { dataSource } = builder;
+  const database = portedFrom(dataSource);
   const found = conditionColumn(builder, path);
   const column = found?.column;
   const codec = column && codecOf(column);
@@ -60,15 +63,19 @@ export function storedCondition(
     if (column === undefined || !isArrayColumn(column)) {
       throw unsupported('An array operator', path, "it needs a column with 'array: true'");
     }
-    const elements = database === undefined ? elementsOf : portedElementsOf;
+    // On PostgreSQL, a NULL element equals nothing, like a random blob.
+    const element = database ? 'coalesce("each"."atom", randomblob(16))' : '"each"."atom"';
     const array = valueTypeOf(column)?.operand(operand, false) ?? encode(operand, column, codec);
-    const sql = test(elements(path), elements(bind(array)));
+    const sql = test(elementsOf(path, element), elementsOf(bind(array), element));
     return Raw(() => `(CASE WHEN ${path} IS NOT NULL THEN ${sql} END)`);
   }
   // For a virtual column, nestjs-paginate passes a name without an alias, and then replaces the condition's operands.
   if (builder.expressionMap.aliasNamePrefixingEnabled && /^\w+$/.test(path)) return condition;
-  if (database !== undefined) return portOperator(condition, { database, path, found, bind });
-  if (codec === undefined || !COMPARISON.test(type)) return condition;
+  if (database !== undefined)
+    return portOperator(condition, { dataSource, database, path, found, bind });
+  if (!COMPARISON.test(type)) return condition;
+  if (isExact(found?.type)) return exactOperator(condition, found.type, path, bind);
+  if (codec === undefined) return condition;
   const stored =
     multipleParameters && Array.isArray(operand)
       ? operand.map((value) => encode(value, column, codec))
@@ -82,14 +89,12 @@ function encode(value: unknown, column: ColumnMetadata | undefined, codec?: Code
   return column?.enum && !column.isArray ? value : codec.encode(value);
 }
 
-/** The inner SELECT keeps a column named `value` or `key` from being read as a column of `json_each`. */
-function elementsOf(array: string): string {
-  return `SELECT "each"."value" FROM (SELECT ${array} AS "json") "array", json_each("array"."json") "each"`;
-}
-
-/** PostgreSQL searches all dimensions of an array, and a NULL element equals nothing, like a random blob. */
-function portedElementsOf(array: string): string {
-  return `SELECT coalesce("each"."atom", randomblob(16)) FROM (SELECT ${array} AS "json") "array", json_tree("array"."json") "each" WHERE "each"."type" != 'array'`;
+/**
+ * PostgreSQL searches all dimensions of an array. The inner SELECT keeps a column named `value` or `key` from being read
+ * as a column of `json_tree`.
+ */
+function elementsOf(array: string, element: string): string {
+  return `SELECT ${element} FROM (SELECT ${array} AS "json") "array", json_tree("array"."json") "each" WHERE "each"."type" != 'array'`;
 }
 
 function unsupported(operator: string, path: string, advice: string): DqliteError {

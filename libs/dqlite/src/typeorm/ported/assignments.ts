@@ -13,7 +13,7 @@ import type { StatementEditor } from './statement-editor.js';
 import { familyOf, operandSql } from './stored-forms.js';
 import { branchesOf, clausesOf } from './syntax.js';
 import { isUtc, timestampSql } from './times.js';
-import { untranslated, warnAboutResult } from './untranslated.js';
+import { untranslated } from './untranslated.js';
 import { raiseInvalid } from './value-errors.js';
 import {
   checked,
@@ -24,7 +24,7 @@ import {
 } from './value-type.js';
 
 /** The parameters that TypeORM and we create are converted, and an upsert assigns the values of its INSERT. */
-const CONVERTED =
+export const CONVERTED =
   /^(?::(?:orm|ported)_param_\d+|json\(:orm_param_\d+\)|NULL|EXCLUDED\.(?:\w+|["`][^"`]+["`]))$/i;
 
 /**
@@ -84,7 +84,12 @@ function currentTimeSql(type: ValueType, editor: StatementEditor): string {
   if (family === 'timestamp') return timestampSql("'now'", type.declaration.precision);
   const value = family === 'text' ? NOW : timestampSql("'now', 'localtime'", 0);
   const computed = { value, previous: 'NULL', literals: [] };
-  return storedSql(type, { ...UNKNOWN, isSqlite: true }, computed, editor);
+  return storedSql(
+    type,
+    { ...UNKNOWN, sql: 'CURRENT_TIMESTAMP', isSqlite: true },
+    computed,
+    editor,
+  );
 }
 
 /** Converts the constants that the query of INSERT ... SELECT selects. */
@@ -93,14 +98,23 @@ export function convertSelectedValues(
   query: Nodes,
   editor: StatementEditor,
 ): void {
+  for (const [column, value] of selectedValues(columns, query)) {
+    const type = assignedType(column);
+    if (type) editor.convert(value, type.encode);
+  }
+}
+
+/** The expressions that the query of INSERT ... SELECT selects for each column. */
+export function* selectedValues(
+  columns: Columns,
+  query: Nodes,
+): Generator<[Column | undefined, Nodes]> {
   for (const [, list] of clausesOf(query).filter(([name]) => name === 'SELECT')) {
     const items = selectedItems(list);
     // Skip a list with `*`, whose positions are unknown.
     if (items.length !== columns.length) continue;
-    items.forEach(({ expression }, at) => {
-      const type = assignedType(columns[at]);
-      for (const branch of branchesOf(expression)) if (type) editor.convert(branch, type.encode);
-    });
+    for (const [at, { expression }] of items.entries())
+      for (const branch of branchesOf(expression)) yield [columns[at], branch];
   }
 }
 
@@ -184,36 +198,46 @@ function storedSql(
   const fragment = `${name} = ${source.sql ?? source.name}`;
   const operation = { use: familyOf(target), label: `Setting ${name} from`, fragment };
   const value = operandSql(source, `(${computed.value})`, operation, editor);
-  const isLocal = familyOf(target) === 'timestamp' && isLocalTime(source, target, fragment);
+  const isLocal = familyOf(target) === 'timestamp' && isLocalTime(source, target, fragment, editor);
   const { literals, previous } = isLocal ? { ...computed, previous: 'NULL' } : computed;
   const stored =
     target.encodeSql?.({ value: 'computed', previous: 'previous', literals, isLocal }) ??
-    uncheckedSql(target, source.type ?? target, fragment);
+    uncheckedSql(target, source.type ?? target, fragment, editor);
   if (stored === 'computed') return value;
   // The subquery evaluates the expression once. It refers to the row, so SQLite runs it again for each row.
   return `(SELECT CASE WHEN computed IS NOT NULL THEN ${stored} END FROM (SELECT ${value} AS computed, ${previous} AS previous))`;
 }
 
 /** Stores the value `computed` in a type that has no conversion in SQL. */
-function uncheckedSql(target: ValueType, source: ValueType, fragment: string): string {
+function uncheckedSql(
+  target: ValueType,
+  source: ValueType,
+  fragment: string,
+  editor: StatementEditor,
+): string {
   const { name, type } = target.declaration;
   const advice = 'pass the value as a parameter, or copy a column of the same type';
   if (familyOf(source) !== 'text' && source.declaration.type !== type)
     throw untranslated(`The expression for the column ${name}`, `it has another type; ${advice}`);
-  warnAboutResult(fragment, `SQLite neither checks nor normalizes the value; ${advice}`);
+  editor.addDifference(fragment, `SQLite neither checks nor normalizes the value; ${advice}`);
   if (type !== 'array') return 'computed';
   const isArray = "json_valid(computed) AND json_type(computed) = 'array'";
   return checked(isArray, 'computed', needs(target.declaration, `a JSON array; ${advice}`));
 }
 
 /** Whether the value for a timestamp is in another zone than UTC. PostgreSQL assigns no text to it without a cast. */
-function isLocalTime(source: Column, target: ValueType, fragment: string): boolean {
+function isLocalTime(
+  source: Column,
+  target: ValueType,
+  fragment: string,
+  editor: StatementEditor,
+): boolean {
   const family = source.type ? familyOf(source.type) : source.isText && 'text';
   if (isUtc() || source.isSqlite || family === 'timestamp') return false;
   if (family === 'date' || (family && target.declaration.database === 'mysql')) return true;
-  warnAboutResult(
+  editor.addDifference(
     fragment,
-    "SQLite reads the value as UTC; use datetime(value, 'utc') for a local time",
+    "SQLite reads the value as UTC; write datetime(value, 'utc') for a local time, or datetime(value) for UTC",
   );
   return false;
 }

@@ -3,6 +3,7 @@ import type { ObjectLiteral } from 'typeorm';
 import { flatten, type Nodes, type SqlNode } from '../../client/sql/sql-tree.js';
 import { unquoteString } from '../../client/sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
+import { type Difference, difference } from './differences.js';
 
 /** Computes an added parameter from the parameters of the query builder. */
 export type Derivation = (parameters: ObjectLiteral) => unknown;
@@ -18,6 +19,8 @@ interface Edit {
 export class StatementEditor {
   /** The added parameters, by name. Each use of a parameter gets its own, because the columns may differ. */
   readonly parameters = new Map<string, Derivation>();
+  /** The fragments whose result can differ even after the changes. */
+  readonly differences: Difference[] = [];
   /** Keyed by the first node that is replaced. */
   private readonly edits = new Map<SqlNode | undefined, Edit>();
   private readonly frozen = new Set<SqlNode | undefined>();
@@ -56,6 +59,10 @@ export class StatementEditor {
     this.edits.set(nodes[0], { end: spanOf(nodes).end, text });
   }
 
+  addDifference(fragment: string, reason: string): void {
+    this.differences.push(difference(fragment, reason));
+  }
+
   /** Ignores all further changes to the nodes. */
   freeze(nodes: Nodes): void {
     for (const node of flatten(nodes)) this.frozen.add(node);
@@ -75,7 +82,7 @@ export class StatementEditor {
   /**
    * Converts the value of a parameter, of a list such as `:...ids`, or of a string literal.
    *
-   * @param isList whether an array is a list even without the three dots
+   * @param isList whether an array, given or converted, is a list even without the three dots
    * @returns false if the nodes are any other expression
    */
   convert(nodes: Nodes, conversion: Conversion, isList = false): boolean {
@@ -84,7 +91,7 @@ export class StatementEditor {
     if (text.startsWith("'")) {
       this.replace(
         nodes,
-        this.bind(() => conversion(unquoteString(text))),
+        this.bind(() => conversion(unquoteString(text)), isList ? '...' : ''),
       );
       return true;
     }
@@ -102,7 +109,7 @@ function converted(name: string, isList: boolean, conversion: Conversion): Deriv
     const convert = (value: unknown): unknown =>
       value === null || value === undefined ? value : conversion(value);
     const value: unknown = parameters[name];
-    return isList && Array.isArray(value) ? value.map(convert) : convert(value);
+    return isList && Array.isArray(value) ? value.flatMap(convert) : convert(value);
   };
 }
 
