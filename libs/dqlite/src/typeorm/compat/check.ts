@@ -348,7 +348,7 @@ async function checkUpdate(dataSource: DataSource): Promise<void> {
   );
   const adjusted = adjustWrite(String(sql), dataSource.entityMetadatas);
   requireApi(
-    adjusted.includes('"count" = :orm_param_') && adjusted.includes(`"updated" = ${NOW}`),
+    adjusted.includes('"count" = :orm_param_') && adjusted.includes(`, "updated" = ${NOW}`),
     'the SQL of UpdateQueryBuilder',
   );
 }

@@ -1,5 +1,4 @@
 /** Asks SQLite about the dependencies in a schema, because only SQLite resolves names reliably. */
-import { sqlTokens, quoteWithBackticks } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
 import { errorMessage } from '../../errors/causes.js';
 import { label } from './describe-changes.js';
@@ -62,10 +61,8 @@ export async function invalidObjects(runner: QueryRunner, schema: SchemaModel): 
   const compile = (subject: string, sql: string): Promise<unknown> =>
     runner.query(sql).catch((error) => problems.add(`${subject} fails: ${errorMessage(error)}`));
   for (const { name, sql } of schema.objects.filter(({ type }) => type === 'view')) {
-    await compile(
-      `the view ${label(name)}`,
-      `SELECT 1 FROM (${withStrictNames(viewQuery(sql))}) WHERE 0`,
-    );
+    // Compile the query instead of the view, in which an unknown name in double quotes would be a string.
+    await compile(`the view ${label(name)}`, `EXPLAIN QUERY PLAN ${viewQuery(sql)}`);
   }
   const triggers = schema.objects.filter(({ type }) => type === 'trigger');
   for (const table of schema.tables) {
@@ -94,17 +91,5 @@ export async function brokenTriggers(runner: QueryRunner, schema: SchemaModel): 
     .map(
       (problem) =>
         `After the migrations, ${problem}. Replace the trigger in a migration of your own.`,
-    );
-}
-
-/** SQLite reads an unknown name in double quotes as a string, but rejects one in backticks. */
-function withStrictNames(query: string): string {
-  const tokens = [...sqlTokens(query)].filter(({ text }) => text !== ';');
-  return tokens
-    .filter(({ kind }) => kind === 'quoted')
-    .reduceRight(
-      (sql, { start, end, text }) =>
-        sql.slice(0, start) + quoteWithBackticks(text) + sql.slice(end),
-      query.slice(0, tokens.at(-1)?.end),
     );
 }

@@ -1,5 +1,4 @@
 /** `verifyValues()`, which keeps a change of a column's type from changing its values. */
-import { quoteWithBackticks } from '@microcluster/dqlite/internal';
 import { z } from 'zod';
 import { quoteAlways, quoteText } from '../../sql/sql-literals.js';
 import { conversionRule } from './format-rules.js';
@@ -46,14 +45,14 @@ export async function verifyValues(
   const key = (keys.length > 0 ? keys : [{ name: '_rowid_' }])
     .map(
       ({ name }) =>
-        `${quoteText(`${name} = `)} || substr(quote(${quoteWithBackticks(name)}), 1, ${MAX_KEY_LENGTH})`,
+        `${quoteText(`${name} = `)} || substr(quote(${quoteAlways(name)}), 1, ${MAX_KEY_LENGTH})`,
     )
     .join(" || ', ' || ");
   const { holds, expected } = conversionRule(from, to);
   const [{ count, row }] = resultRows.parse(
     await db.query(
       `SELECT count(*) AS count, min(r.key) AS row
-       FROM (SELECT +${quoteWithBackticks(column)} COLLATE BINARY AS value, ${key} AS key FROM ${quoteAlways(table)}) AS r
+       FROM (SELECT +${quoteAlways(column)} COLLATE BINARY AS value, ${key} AS key FROM ${quoteAlways(table)}) AS r
        WHERE r.value NOT NULL AND (${holds('r.value')}) IS NOT TRUE`,
     ),
   );

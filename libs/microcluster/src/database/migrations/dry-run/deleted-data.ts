@@ -1,7 +1,6 @@
 /** Applies migrations to a copy, and counts the rows and values that they delete. */
 import { isDqliteError } from '@microcluster/dqlite';
 import { performance } from '@microcluster/dqlite/internal/timers';
-import { quoteWithBackticks } from '@microcluster/dqlite/internal';
 import { QueryFailedError } from 'typeorm';
 import {
   describeItem,
@@ -100,8 +99,7 @@ async function count(session: SqlSession, items: readonly SchemaItem[]): Promise
     while (remaining.length > 0) {
       const chunk = remaining.splice(0, COUNTS_PER_QUERY);
       const list = chunk.map(
-        ({ type, name }, at) =>
-          `count(${type === 'table' ? '*' : quoteWithBackticks(name)}) AS c${at}`,
+        ({ type, name }, at) => `count(${type === 'table' ? '*' : quoteAlways(name)}) AS c${at}`,
       );
       const [row] = await session
         .query(`SELECT ${list.join(', ')} FROM ${quoteAlways(table)}`)
