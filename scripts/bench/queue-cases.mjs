@@ -25,7 +25,7 @@ const IDLE_QUEUES = [
 ];
 /** The size of the backlog, as a multiple of the jobs in flight. */
 const BACKLOG_FACTOR = 40;
-/** The completed, the failed and the waiting jobs of a full queue. It is ten times the default `keepFailed`. */
+/** The completed, the failed and the waiting jobs of a full queue. */
 const FULL_SIZE = 100_000;
 const WARM_UP_MS = 2_000;
 /** Lets the workers go back to sleep before the next job. */

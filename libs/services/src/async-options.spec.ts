@@ -154,6 +154,6 @@ describe('the queue, whose options reconcilers share', () => {
   it('has its defaults without its module, also in a test that mocks all unknown tokens', async () => {
     const testing = builder(ClusterChangesModule.forRoot()).useMocker(() => ({}));
 
-    expect(await settingsOf(testing)).toMatchObject({ keepFailed: 10_000 });
+    expect(await settingsOf(testing)).toMatchObject({ keepCompleted: 100 });
   });
 });

@@ -9,7 +9,7 @@ export const DRAIN_MS = 10_000;
 /** After its first crash, a suspect excludes other jobs only this long. After a second one, it does until it ends. */
 export const SEPARATION_MS = 30_000;
 
-export function hasCrashedRepeatedly({ suspect }: ActiveJob): boolean {
+function hasCrashedRepeatedly({ suspect }: ActiveJob): boolean {
   return (suspect ?? 0) > 1;
 }
 

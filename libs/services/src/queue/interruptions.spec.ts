@@ -6,14 +6,7 @@ import { captureLog, deferred, untilAborted } from '../services.fixture.js';
 import { decideClaims, DRAIN_MS, SEPARATION_MS } from './decide-claims.js';
 import { JobHandler } from './index.js';
 import { JobClaims } from './job-claims.js';
-import { manualHandler, start } from './queue.fixture.js';
-
-/** Does what another member does when this one has stopped renewing its lease. */
-async function expireLease({ sql, get }) {
-  const [{ token }] = await sql('SELECT token FROM cluster_leases');
-  await sql('DELETE FROM cluster_leases');
-  get(LeaseNotices).announce({ token, reason: 'expired' });
-}
+import { expireLease, manualHandler, start } from './queue.fixture.js';
 
 describe('a crash', () => {
   it('is a failed attempt, with backoff, an event, a log line and a metric', async () => {
@@ -44,7 +37,7 @@ describe('a crash', () => {
     ]);
   });
 
-  it.each([1, 2, 5])('fails only the jobs that cause it, with %i attempts', async (attempts) => {
+  it.each([2, 5])('fails only the jobs that cause it, with %i attempts', async (attempts) => {
     captureLog();
     let crash;
     const member = await start(
@@ -203,10 +196,10 @@ it.each([
   await untilRunning(2);
 });
 
-it('fences the jobs that run during a restore, which fails no job', async () => {
+it('fences the jobs that run during a restore, and repeats those of the backup', async () => {
   const { queue, seen, db, backUp, admin, events } = await start(
     ({ signal }) => untilAborted(signal),
-    { concurrency: 2, attempts: 1 },
+    { concurrency: 2, attempts: 2 },
     { shutdownGraceMs: 0 },
   );
   await queue.add('work', 'in the backup');

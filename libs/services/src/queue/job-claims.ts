@@ -9,6 +9,7 @@ import { FIRST_TOKEN_OF_EPOCH } from '../leases/lease-table.js';
 import { firstBlockedJobs, IS_KEY_BUSY, IS_STARTABLE, runningCount } from './concurrency-limits.js';
 import {
   BACKGROUND_PRIORITY,
+  DEFAULT_ATTEMPTS,
   inStartOrder,
   IS_RECONCILER_JOB,
   jsonRows,
@@ -38,6 +39,8 @@ export interface ActiveJob {
 export interface ClaimedJob extends ActiveJob {
   readonly data: string | null;
   readonly concurrencyKey: string | null;
+  /** Whether `add()` had the option `attempts`. An older release does not store this. */
+  readonly hasOwnAttempts: 0 | 1 | null;
   /** The span that has added the job. */
   readonly traceparent: string | null;
 }
@@ -130,7 +133,8 @@ const CLAIM_SUSPECT = claimOf(
   `SELECT number FROM ${inStartOrder('suspect', '?9', `number = ?10 AND NOT ${IS_KEY_BUSY}`)}`,
 );
 
-const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyKey, traceparent FROM cluster_jobs AS job
+const CLAIMED = `SELECT ${ACTIVE_COLUMNS}, data, concurrency_key AS concurrencyKey, has_own_attempts AS hasOwnAttempts, traceparent
+  FROM cluster_jobs AS job
   WHERE state = 'active' AND lease = ? AND ${IS_OF_EPOCH} AND id NOT IN (SELECT value FROM json_each(?))
   ORDER BY priority DESC, number`;
 
@@ -139,20 +143,21 @@ const HAS_THROWN = `kind = 'retried' AND isCrash IS NULL`;
 
 /**
  * A retry follows the jobs that are already waiting. A canceled job accepts no other outcome: it stays active, and its
- * worker finds it again.
+ * worker finds it again. An attempt from before a restore can end only as canceled or as interrupted.
  */
 const END = `UPDATE cluster_jobs AS job
   SET state = CASE kind WHEN 'completed' THEN kind WHEN 'retried' THEN 'delayed' ELSE 'failed' END,
       number = iif(${HAS_THROWN}, ${LAST_NUMBER} + position, job.number),
       priority = iif(${HAS_THROWN} AND ${IS_RECONCILER_JOB}, ${BACKGROUND_PRIORITY}, priority),
-      finished_at = iif(kind = 'retried', NULL, ${NOW}), run_at = coalesce(${checkedNow('?1')} + retryInMs, run_at),
+      attempts = iif(kind = 'failed', min(attempts, max_attempts), attempts),
+      finished_at = iif(kind = 'retried', NULL, ${checkedNow('?1')}), run_at = coalesce(${checkedNow('?1')} + retryInMs, run_at),
       delayed_at = ${checkedNow('?1')}, fallback_at = NULL,
       finish_order = ${nextFinishOrder(`iif(kind = 'completed', kind, 'failed')`)},
       suspect = iif(isCrash, coalesce(suspect, 0) + 1, NULL),
       data = iif(kind = 'completed', NULL, data), lease = NULL, error = it.error, stack = it.stack,
       result = it.result, result_error = resultError, progress = coalesce(it.progress, job.progress)
   FROM ${jsonRows('?2', ...ATTEMPT_KEYS, 'kind', 'retryInMs', 'isCrash', 'error', 'stack', 'result', 'resultError', 'progress')} AS it
-  WHERE ${IS_SAME_ATTEMPT} AND iif(kind = 'canceled', canceled, canceled IS NULL AND ${IS_OF_EPOCH})`;
+  WHERE ${IS_SAME_ATTEMPT} AND iif(kind = 'canceled', canceled, canceled IS NULL AND (isCrash OR ${IS_OF_EPOCH}))`;
 
 /** Like {@link END} for {@link COMPLETED} jobs of one lease, at a fraction of the cost. */
 const COMPLETE = `UPDATE cluster_jobs AS job
@@ -173,7 +178,13 @@ export class JobClaims {
     lease: number,
     member: string,
   ): Promise<number> {
-    const { name, attempts, clusterConcurrency = null, backoffMs, maxBackoffMs } = handler;
+    const {
+      name,
+      attempts = DEFAULT_ATTEMPTS,
+      clusterConcurrency = null,
+      backoffMs,
+      maxBackoffMs,
+    } = handler;
     const values = [
       name,
       count,
@@ -194,9 +205,11 @@ export class JobClaims {
     return affected;
   }
 
-  /** The jobs that are active under `lease`, other than `known`. */
+  /** The jobs that are active under `lease`, other than `known`. A stale read would start a finished job again. */
   claimed(lease: number, known: readonly string[]): Promise<ClaimedJob[]> {
-    return this.database.query(CLAIMED, [lease, JSON.stringify(known)]);
+    return this.database.linearizable(() =>
+      this.database.query(CLAIMED, [lease, JSON.stringify(known)]),
+    );
   }
 
   /** The jobs of one lease that has ended, or is older than the last restore. */
@@ -250,7 +263,7 @@ export class JobClaims {
   /**
    * Makes the jobs of a lease wait again. Canceled jobs stay, and end with the lease.
    *
-   * @param cause a shutdown does not use up an attempt
+   * @param cause a shutdown gives the attempt back, so end the attempts that count first
    */
   async handBack(lease: number, cause: 'shutdown' | 'restore'): Promise<void> {
     await this.database.execute(

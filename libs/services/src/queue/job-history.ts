@@ -57,6 +57,7 @@ export class JobHistory {
     const key = `${state} ${name}`;
     if (this.passes.has(key)) return;
     const keep = state === 'completed' ? this.settings.keepCompleted : this.settings.keepFailed;
+    if (keep === undefined) return;
     const pauseMs = Math.max(MIN_PAUSE_MS, keep * PAUSE_MS_PER_JOB);
     // Any member's pass also deletes the jobs of the others.
     const dueAt = performance.now() + pauseMs + contentionDelayMs(this.cluster, pauseMs);

@@ -15,12 +15,12 @@ export interface NewJob extends JobSettings {
 }
 
 const COLUMNS =
-  'id, name, priority, max_attempts, concurrency_key, data, created_at, run_at, delayed_at, state, traceparent';
+  'id, name, priority, max_attempts, has_own_attempts, concurrency_key, data, created_at, run_at, delayed_at, state, traceparent';
 
 const NOW = checkedNow('?1');
 
 const INSERT_ONE = `INSERT INTO cluster_jobs (${COLUMNS})
-  VALUES (?2, ?3, ?4, ?5, ?6, ?7, ${NOW}, ${NOW} + ?8, ${NOW}, ?9, ?10)`;
+  VALUES (?2, ?3, ?4, ?5, ?5 IS NOT NULL, ?6, ?7, ${NOW}, ${NOW} + ?8, ${NOW}, ?9, ?10)`;
 
 const NEXT_KEY = nextKey('added.name', 'added.uniqueKey');
 /** The job that has the unique key, and the job that waits for it. */
@@ -34,13 +34,13 @@ const UPSERT = `WITH placed AS MATERIALIZED (
           ${NEXT_KEY}, NULL) AS nextKey
       FROM ${jsonRows('?2', 'id', 'name', 'priority', 'attempts', 'concurrencyKey', 'data', 'delayMs', 'uniqueKey', 'onDuplicate')} AS added)
   INSERT INTO cluster_jobs AS job (${COLUMNS}, unique_key, next_key)
-    SELECT id, name, priority, attempts, concurrencyKey, data, ${NOW}, ${NOW} + delayMs, ${NOW},
+    SELECT id, name, priority, attempts, attempts IS NOT NULL, concurrencyKey, data, ${NOW}, ${NOW} + delayMs, ${NOW},
         CASE WHEN nextKey IS NOT NULL THEN 'successor' WHEN delayMs > 0 THEN 'delayed' ELSE 'waiting' END, ?4,
         iif(nextKey IS NULL, uniqueKey, NULL), nextKey
       FROM placed WHERE true
   ON CONFLICT DO UPDATE
     SET data = excluded.data, priority = excluded.priority, max_attempts = excluded.max_attempts,
-        concurrency_key = excluded.concurrency_key, run_at = excluded.run_at,
+        has_own_attempts = excluded.has_own_attempts, concurrency_key = excluded.concurrency_key, run_at = excluded.run_at,
         delayed_at = excluded.delayed_at, fallback_at = NULL,
         state = iif(excluded.state = 'waiting', ${READY_STATE}, excluded.state),
         attempts = iif(${IS_RECONCILER_JOB}, attempts, 0), error = iif(${IS_RECONCILER_JOB}, error, NULL),

@@ -5,7 +5,6 @@ import type { Counter } from 'prom-client';
 import { allOrFirstError } from '../common/background-loops.js';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
-import { hasCrashedRepeatedly } from './decide-claims.js';
 import {
   JobClaims,
   type AbandonedJob,
@@ -66,21 +65,20 @@ export class JobOutcomes {
     const [first] = jobs;
     if (first === undefined) return;
     const isRestored = first.lease < firstToken;
-    if (isRestored) await this.claims.handBack(first.lease, 'restore');
-    const ended = jobs.filter(({ canceled }) => canceled || !isRestored);
-    await this.store(
-      ended.map((job) => ({ job, outcome: this.crashOutcome(job, jobs.length === 1) })),
+    const cause = isRestored ? 'a restore has replaced the jobs' : `${first.member} lost its lease`;
+    const ended = jobs.filter(
+      (job) => !isRestored || job.canceled || job.attempt >= job.maxAttempts,
     );
+    await this.store(ended.map((job) => ({ job, outcome: this.crashOutcome(job, cause) })));
+    if (isRestored) await this.claims.handBack(first.lease, 'restore');
     this.notices.announceEnded(ended.map(({ id }) => id));
   }
 
-  /** A crash fails a job only if it ran alone, or if `decideClaims()` kept it apart for the whole attempt. */
-  private crashOutcome(job: AbandonedJob, wasAlone: boolean): Outcome {
+  private crashOutcome(job: AbandonedJob, cause: string): Outcome {
     if (job.canceled) return { kind: 'canceled', error: CANCELED };
     if (job.isOrphaned) return { kind: 'failed', error: memberRemoved(job.member) };
-    const error = `The attempt was interrupted, because ${job.member} lost its lease`;
-    if (job.attempt >= job.maxAttempts && (wasAlone || hasCrashedRepeatedly(job)))
-      return { kind: 'failed', error, isCrash: true };
+    const error = `The attempt was interrupted, because ${cause}`;
+    if (job.attempt >= job.maxAttempts) return { kind: 'failed', error, isCrash: true };
     const { backoffMs, maxBackoffMs } = this.runner.handlers.get(job.name)?.options ?? job;
     const backoff = { backoffMs: backoffMs ?? 0, maxBackoffMs: maxBackoffMs ?? 0 };
     return {
@@ -107,8 +105,7 @@ export class JobOutcomes {
     const { id, name, attempt, maxAttempts } = job;
     this.attempts.inc({ name, outcome: kind });
     if (kind === 'retried') {
-      const limit =
-        maxAttempts < UNLIMITED_ATTEMPTS ? ` of ${Math.max(maxAttempts, attempt + 1)}` : '';
+      const limit = maxAttempts < UNLIMITED_ATTEMPTS ? ` of ${maxAttempts}` : '';
       const message = `Attempt ${attempt}${limit} at the job "${name}" (${id}) failed: ${error}`;
       this.logger.warn(message);
       if (isCrash) this.publish('job-interrupted', job, message);
@@ -116,7 +113,7 @@ export class JobOutcomes {
     }
     this.history.pruneSoon(name, kind === 'completed' ? kind : 'failed');
     if (kind === 'failed') {
-      const message = `The job "${name}" (${id}) has failed in attempt ${attempt}, and is not retried: ${error}`;
+      const message = `The job "${name}" (${id}) has failed in attempt ${Math.min(attempt, maxAttempts)}, and is not retried: ${error}`;
       this.logger.error(message, stack);
       this.publish('job-failed', job, message);
     }

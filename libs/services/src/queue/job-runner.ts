@@ -26,13 +26,15 @@ import {
   UnrecoverableError,
   type RunningJob,
 } from './job-handler.js';
-import { UNLIMITED_ATTEMPTS } from './job-schema.js';
+import { DEFAULT_ATTEMPTS, UNLIMITED_ATTEMPTS } from './job-schema.js';
 import { QUEUE_SETTINGS, type HandlerSettings, type QueueSettings } from './queue-options.js';
 
 export type Handler = DecoratedMethod<HandlerSettings, RunningJob>;
 
 const MAX_PROGRESS_BYTES = 4 * 1024;
 const MAX_STACK_LENGTH = 4_000;
+const NO_ATTEMPT_LEFT =
+  'The job has no attempt left, because it may have run before a restore or a crash. Check whether it has done its work before you retry it';
 
 @Injectable()
 export class JobRunner implements OnModuleInit {
@@ -110,6 +112,8 @@ export class JobRunner implements OnModuleInit {
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (attempt.isCanceled) throw attempt.signal.reason;
+      if (attempt.job.attempt > attempt.job.maxAttempts)
+        throw new UnrecoverableError(NO_ATTEMPT_LEFT);
       const job = this.jobOf(attempt);
       let timeout: ServiceError | undefined;
       const timeOut = (): void => {
@@ -190,7 +194,8 @@ export class JobRunner implements OnModuleInit {
     }
   }
 
-  private failure(
+  /** The outcome of an attempt whose handler has thrown, or has outlasted a shutdown. */
+  failure(
     { options }: Handler,
     { job, lease, signal }: Attempt,
     thrown: unknown,
@@ -199,7 +204,7 @@ export class JobRunner implements OnModuleInit {
       this.runtime.session === undefined &&
       isServiceError(signal.reason ?? thrown, 'SHUTTING_DOWN');
     // Another job may have blocked the renewals, so a lost lease is recovered like a crash.
-    if (isShutdown || !lease.isHeld) return 'interrupted';
+    if ((isShutdown && !countsShutdowns(options, job)) || !lease.isHeld) return 'interrupted';
     const stack = stackOf(thrown);
     const details = {
       error: describeFailure(thrown),
@@ -213,6 +218,12 @@ export class JobRunner implements OnModuleInit {
         }
       : { kind: 'failed', ...details };
   }
+}
+
+/** Only the application's own limit does. A rolling restart would otherwise fail a long job with the default options. */
+function countsShutdowns({ attempts }: HandlerSettings, job: ClaimedJob): boolean {
+  if (job.maxAttempts === UNLIMITED_ATTEMPTS) return false;
+  return attempts !== undefined || job.hasOwnAttempts === 1 || job.maxAttempts !== DEFAULT_ATTEMPTS;
 }
 
 /** Links to the request instead of continuing its trace, because a job can start days later, and many times. */

@@ -1,6 +1,7 @@
 /** The queue's migrations, and the SQL expressions that several statements share. See DESIGN.md. */
 import { expand, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
 import { IDENTITIES_FEATURE } from './member-identities.js';
+import { countRestoredAttempts } from './restored-jobs.js';
 import { isBound, jobNameIn, storedNames } from './stored-names.js';
 
 const createJobs: SchemaUpdate = async (sql) => {
@@ -74,6 +75,17 @@ const addTraceparent: SchemaUpdate = async (sql) => {
   await sql.execute('ALTER TABLE cluster_jobs ADD COLUMN traceparent TEXT');
 };
 
+/** When the 30 days of a failed job have begun. Statements must use the same text as the index. */
+export const KEPT_SINCE = 'coalesce(kept_since, finished_at)';
+
+const addLimits: SchemaUpdate = async (sql) => {
+  await sql.execute('ALTER TABLE cluster_jobs ADD COLUMN has_own_attempts INTEGER');
+  await sql.execute('ALTER TABLE cluster_jobs ADD COLUMN kept_since INTEGER');
+  await sql.execute(
+    `CREATE INDEX cluster_jobs_failed ON cluster_jobs (${KEPT_SINCE}) WHERE state = 'failed'`,
+  );
+};
+
 /**
  * Jobs are restored, because they were committed together with the application's rows.
  *
@@ -84,10 +96,16 @@ export const QUEUE_FEATURES: readonly FeatureOptions[] = [
   { name: 'queue', migrations: [createJobs] },
   {
     name: 'queue-operations',
-    migrations: [expand(addLongOperations), expand(addDelayStart), expand(addTraceparent)],
+    migrations: [
+      expand(addLongOperations),
+      expand(addDelayStart),
+      expand(addTraceparent),
+      expand(addLimits),
+    ],
     excludeFromBackup: ['cluster_job_waiters'],
     exemptUpdates: ['cluster_jobs'],
     exemptFromMemoryLimit: ['cluster_job_waiters'],
+    beforeRestore: (sql) => countRestoredAttempts(sql, IS_RECONCILER_JOB),
   },
   IDENTITIES_FEATURE,
 ];
@@ -104,6 +122,8 @@ export const READY_STATE = `iif(suspect IS NULL, 'waiting', 'suspect')`;
  */
 export const LAST_NUMBER = `(SELECT max(number) + 1 FROM cluster_jobs WHERE number >= job.number)`;
 
+/** The attempts of a job if neither `add()` nor its handler has the option. */
+export const DEFAULT_ATTEMPTS = 5;
 /** The attempts of a reconciler's job, which is retried until it succeeds. */
 export const UNLIMITED_ATTEMPTS = Number.MAX_SAFE_INTEGER;
 /** Whether the row `job` belongs to a reconciler. See "Reconcilers' jobs" in DESIGN.md. */

@@ -1,6 +1,6 @@
 /** The statements that inspect and manage jobs. */
 import { Injectable } from '@nestjs/common';
-import { NOW, ServiceDatabase, type Parameter } from '../common/service-database.js';
+import { checkedNow, NOW, ServiceDatabase, type Parameter } from '../common/service-database.js';
 import { CANCELED } from './job-handler.js';
 import {
   DETAIL_COLUMNS,
@@ -23,7 +23,8 @@ import { isJobOf, jobNameIn, storedNames } from './stored-names.js';
 
 /** Skips a job whose unique key is taken, or whose member was removed. */
 const RETRY = `UPDATE OR IGNORE cluster_jobs AS job
-  SET number = ${LAST_NUMBER}, state = ${READY_STATE}, attempts = 0, run_at = ${NOW}, finished_at = NULL, canceled = NULL
+  SET number = ${LAST_NUMBER}, state = ${READY_STATE}, attempts = 0, run_at = ${NOW}, finished_at = NULL, kept_since = NULL,
+      canceled = NULL
   WHERE NOT ${isOrphaned('job.name')}`;
 
 /**
@@ -127,13 +128,16 @@ export class JobTable {
   /** Fails an unfinished job, or marks it if it is active. @returns the job afterwards */
   async cancel(id: string): Promise<JobInfo | undefined> {
     const update = `UPDATE cluster_jobs AS job
-      SET canceled = 1, error = ?, stack = NULL, unique_key = ${UNIQUE_KEY}, next_key = NULL,
-          state = iif(state = 'active', state, 'failed'), finished_at = iif(state = 'active', NULL, ${NOW}),
+      SET canceled = 1, error = ?2, stack = NULL, unique_key = ${UNIQUE_KEY}, next_key = NULL,
+          state = iif(state = 'active', state, 'failed'), finished_at = iif(state = 'active', NULL, ${checkedNow('?1')}),
           finish_order = ${nextFinishOrder(`'failed'`)}
-      WHERE id = ? AND finished_at IS NULL`;
+      WHERE id = ?3 AND finished_at IS NULL`;
     const read = `SELECT ${INFO_COLUMNS} FROM cluster_jobs AS job WHERE id = ?`;
     const [row] = await this.database.once(() =>
-      this.database.executeAndRead<InfoRow>([update, [CANCELED, id]], [read, [id]]),
+      this.database.executeAndRead<InfoRow>(
+        [update, [this.database.latest, CANCELED, id]],
+        [read, [id]],
+      ),
     );
     return row && toJobInfo(row);
   }

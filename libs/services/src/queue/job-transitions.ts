@@ -36,7 +36,7 @@ const END_FUTURE_DELAYS = `UPDATE cluster_jobs
 /** If a job still has the key, the unique index deletes it, and its successor continues its count of failures. */
 const PROMOTE_SUCCESSORS = `UPDATE OR REPLACE cluster_jobs AS job
   SET state = iif(run_at > created_at AND run_at > ${NOW}, 'delayed', coalesce((SELECT ${READY_STATE} FROM ${HOLDER}), 'waiting')),
-      (attempts, suspect, error) = (SELECT coalesce(max(attempts), 0), suspect, error FROM ${HOLDER}),
+      (attempts, suspect, error) = (SELECT coalesce(max(attempts), job.attempts), suspect, error FROM ${HOLDER}),
       run_at = max(run_at, ${NOW}), unique_key = ${UNIQUE_KEY}, next_key = NULL
   WHERE number IN (${DUE_SUCCESSORS} LIMIT ${BATCH_SIZE})`;
 

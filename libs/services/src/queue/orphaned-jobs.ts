@@ -6,7 +6,7 @@ import { ClusterEvents, ClusterState } from '@microcluster/nest';
 import { Injectable, Logger } from '@nestjs/common';
 import { BackgroundLoops, POLL_INTERVAL_MS } from '../common/background-loops.js';
 import { contentionDelayMs } from '../common/contention.js';
-import { NOW, ServiceDatabase } from '../common/service-database.js';
+import { checkedNow, ServiceDatabase } from '../common/service-database.js';
 import { ServiceRuntime } from '../common/service-runtime.js';
 import { memberRemoved } from './job-handler.js';
 import { JobHistory } from './job-history.js';
@@ -25,7 +25,7 @@ const FIND = `SELECT EXISTS (SELECT 1 FROM ${OBSOLETE_IDENTITIES}) AS hasObsolet
 
 const FAIL = `UPDATE cluster_jobs AS job
   SET state = 'failed', error = ?2, stack = NULL, unique_key = ${UNIQUE_KEY}, next_key = NULL,
-      finished_at = ${NOW}, finish_order = ${nextFinishOrder(`'failed'`)}
+      finished_at = ${checkedNow('?3')}, finish_order = ${nextFinishOrder(`'failed'`)}
   WHERE ${isOrphaned('?1')} AND number IN (SELECT number FROM cluster_jobs INDEXED BY cluster_jobs_state
     WHERE state IN (SELECT value FROM json_each(${STATES})) AND name = ?1 LIMIT ${BATCH_SIZE})`;
 
@@ -67,7 +67,7 @@ export class OrphanedJobs {
     const { name, member = '' } = parseStoredName(storedName);
     const error = memberRemoved(member);
     const { affected } = await this.database.once(() =>
-      this.database.execute(FAIL, [storedName, error]),
+      this.database.execute(FAIL, [storedName, error, this.database.latest]),
     );
     if (affected === 0) return;
     this.logger.error(`${jobs(affected)} of the queue "${name}" failed: ${error}`);

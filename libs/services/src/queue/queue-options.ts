@@ -23,7 +23,10 @@ export interface ClusterQueueOptions {
   readonly maxResultBytes?: number;
   /** How many completed jobs of each name are kept, with their results and without their data. Bound jobs count separately. Default 100. */
   readonly keepCompleted?: number;
-  /** How many failed jobs of each name are kept. Bound jobs count separately. Default 10,000. */
+  /**
+   * How many failed jobs of each name are kept, whatever their age. Bound jobs count separately. Default: all failed jobs
+   * are kept for 30 days.
+   */
   readonly keepFailed?: number;
 }
 
@@ -32,7 +35,10 @@ export interface JobHandlerOptions {
   readonly concurrency?: number;
   /** How many jobs of this name all members together run at once. Default: no limit. */
   readonly clusterConcurrency?: number;
-  /** How often a job is started before it counts as failed. Default 5. */
+  /**
+   * The most times that a job starts, whatever ends its attempts. With 1, a job runs at most once. Default: 5, not counting
+   * the attempts that a graceful shutdown interrupts.
+   */
   readonly attempts?: number;
   /** The delay before the first retry. It doubles with each further retry. Default 1,000. */
   readonly backoffMs?: number;
@@ -92,7 +98,7 @@ export interface ListJobsOptions {
   readonly limit?: number;
 }
 
-export type QueueSettings = Required<ClusterQueueOptions>;
+export type QueueSettings = z.output<typeof queueSettingsSchema>;
 export const QUEUE_SETTINGS = 'the settings of the job queue';
 
 const TEN_YEARS_MS = 10 * 366 * 24 * 3_600_000;
@@ -106,13 +112,13 @@ export const queueSettingsSchema = z.strictObject({
   maxDataBytes: integer(1, 4 * 1024 * 1024).default(256 * 1024),
   maxResultBytes: integer(1, 4 * 1024 * 1024).default(64 * 1024),
   keepCompleted: integer(0, 100_000).default(100),
-  keepFailed: integer(1, 1_000_000).default(10_000),
+  keepFailed: integer(1, 1_000_000).optional(),
 });
 
 export const handlerOptionsSchema = z.strictObject({
   concurrency: integer(1, 10_000).default(1),
   clusterConcurrency: integer(1, 1_000_000).optional(),
-  attempts: attemptsSchema.default(5),
+  attempts: attemptsSchema.optional(),
   backoffMs: integer(0, TEN_YEARS_MS).default(1_000),
   maxBackoffMs: integer(0, TEN_YEARS_MS).default(3_600_000),
   timeoutMs: integer(1, MAX_TIMER_MS).optional(),

@@ -226,8 +226,10 @@ export class QueueWorker {
   }
 
   private async handBack(): Promise<void> {
+    this.running.interrupt();
     await this.running.record();
-    if (this.lease === undefined) return;
+    // The attempts of a lost lease count, and are recovered like those of a crash.
+    if (this.lease?.isHeld !== true) return;
     await this.claims.handBack(this.lease.token, 'shutdown');
     this.notices.announceToAll();
     this.notices.announceEnded();

@@ -1,6 +1,7 @@
 import { ClusterEvents } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { expect } from 'vitest';
+import { LeaseNotices } from '../leases/lease-notices.js';
 import { deferred, startMember } from '../services.fixture.js';
 import { ClusterQueueModule, JobHandler, JobQueue } from './index.js';
 
@@ -36,6 +37,13 @@ export async function start(
     until,
     data: () => seen.map(({ data }) => data),
   });
+}
+
+/** Does what another member does when this one has stopped renewing its lease. */
+export async function expireLease({ sql, get }) {
+  const [{ token }] = await sql('SELECT token FROM cluster_leases');
+  await sql('DELETE FROM cluster_leases');
+  get(LeaseNotices).announce({ token, reason: 'expired' });
 }
 
 /** A handler that ignores its signal, and returns its job's data when the test calls `finish(data)`. */

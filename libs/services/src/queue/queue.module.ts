@@ -4,6 +4,7 @@ import { DiscoveryService } from '@nestjs/core';
 import { ServiceError } from '../common/service-error.js';
 import { ServiceModule } from '../common/service-module.js';
 import { LeasesModule } from '../leases/leases.module.js';
+import { FailedJobExpiry } from './failed-job-expiry.js';
 import { JobBacklog } from './job-backlog.js';
 import { JobClaims } from './job-claims.js';
 import { JOB_HANDLERS } from './job-handler.js';
@@ -49,6 +50,7 @@ const CONFIGURED = 'the options of ClusterQueueModule';
     JobTransitions,
     JobClaims,
     JobHistory,
+    FailedJobExpiry,
     JobOutcomes,
     JobWaiters,
     MemberIdentities,

@@ -3,6 +3,7 @@ import { inRootContext, performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import { allOrFirstError } from '../common/background-loops.js';
 import { RunningTasks } from '../common/running-tasks.js';
+import { shuttingDown } from '../common/service-database.js';
 import { Leases } from '../leases/leases.js';
 import type { Attempt } from './attempt.js';
 import { reservation } from './concurrency-limits.js';
@@ -82,6 +83,14 @@ export class RunningJobs {
     for (const attempt of this.where((it) => it.isRecorded && !it.isHandlerRunning))
       this.forget(attempt);
     return ended;
+  }
+
+  /** Ends the attempts whose handlers have ignored a shutdown, as if they had thrown. */
+  interrupt(): void {
+    for (const attempt of this.unrecorded) {
+      const handler = this.runner.handlers.get(attempt.job.name);
+      if (handler) attempt.outcome ??= this.runner.failure(handler, attempt, shuttingDown());
+    }
   }
 
   clear(): void {
