@@ -10,6 +10,8 @@ import { ChangesOperations } from './changes.operations.js';
 import { afterImport, CleanupHolds, createHolds, HOLDS_TABLE } from './cleanup-holds.js';
 import { CleanupOperations } from './cleanup.operations.js';
 import { CHANGE_HANDLERS, EXTERNAL_KEYS, RECONCILERS } from './decorators.js';
+import { CONFLICTS_TABLE, createConflicts } from './eviction-triggers.js';
+import { EvictionUpkeep } from './eviction-upkeep.js';
 import { HandlerWaiter } from './handler-waiter.js';
 import { createReleases, MemberReleases, RELEASES_TABLE } from './member-releases.js';
 import { OrphanedKeys } from './orphaned-keys.js';
@@ -27,9 +29,15 @@ import { WatchedTables } from './watched-tables.js';
 
 export const CHANGES_FEATURE: FeatureOptions = {
   name: 'changes',
-  migrations: [createLog, createReconcilers, expand(createReleases), expand(createHolds)],
+  migrations: [
+    createLog,
+    createReconcilers,
+    expand(createReleases),
+    expand(createHolds),
+    expand(createConflicts),
+  ],
   // Exclude these tables, because a restore begins a new epoch, in which no earlier position is valid.
-  excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE],
+  excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE, CONFLICTS_TABLE],
   exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE, HOLDS_TABLE],
   beforeMigrations,
   beforeRestore,
@@ -47,6 +55,7 @@ const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token, EXTERNAL_KEYS.token];
   providers: [
     ...TOKENS.map((provide) => ({ provide, useValue: true })),
     WatchedTables,
+    EvictionUpkeep,
     ChangeLog,
     ChangeNotices,
     ChangeFeed,

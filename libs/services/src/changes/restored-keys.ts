@@ -6,7 +6,7 @@ import { foldName, keySql, quoteName } from './row-keys.js';
 import { LOG, readTables, type StoredTable } from './triggers.js';
 
 /** The log keeps 100,000 entries. The rest is for the writes that follow before the reconcilers have read it. */
-const MAX_KEYS = 90_000;
+export const MAX_KEYS = 90_000;
 const KEYS = 'temp.cluster_keys_before_restore';
 
 /** In these statements, `?1` is a table's name in the log, and `?2` the prefix of its reconcilers' names. */

@@ -2,7 +2,7 @@
  * The triggers of a watched table. Generated migrations contain their text and expect it unchanged, so that text is a
  * stored format.
  */
-import { foldName, keySql, quoteName } from './row-keys.js';
+import { foldName, keySql, quoteName, quoteText } from './row-keys.js';
 
 export const LOG = 'cluster_changes';
 const EVENTS = ['insert', 'update', 'key', 'delete'] as const;
@@ -119,7 +119,7 @@ function trigger(
 ): [name: string, sql: string] {
   const name = triggerName(table, event);
   const verb = event === 'key' ? 'UPDATE' : event.toUpperCase();
-  const source = `'${foldName(table).replaceAll("'", "''")}'`;
+  const source = quoteText(foldName(table));
   const inserts = rows.map(
     (row) => `INSERT INTO ${LOG} (source, row_key) VALUES (${source}, ${keySql(row, key)});`,
   );

@@ -44,7 +44,7 @@ async function watched(options?) {
 it('keeps the text of its triggers, which generated migrations expect', async () => {
   using project = await watched({ columns: ['a', 'b'] });
   const rows = await project.query(
-    `SELECT sql FROM sqlite_master WHERE type = 'trigger' AND tbl_name = 'devices' ORDER BY name`,
+    `SELECT sql FROM sqlite_master WHERE type = 'trigger' AND name GLOB 'cluster_changes_devices_*' ORDER BY name`,
   );
 
   const log = (row) =>

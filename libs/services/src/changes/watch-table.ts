@@ -4,6 +4,8 @@ import { ConfigurationError, type SchemaUpdate, type SqlExecutor } from '@microc
 import { z } from 'zod';
 import { nameSchema, parse } from '../common/validation.js';
 import { holdNewTables } from './cleanup-holds.js';
+import { CONFLICTS_TABLE, planRemoval, planUpdate } from './eviction-triggers.js';
+import { rememberKeys } from './migrated-keys.js';
 import { discardKeys } from './reconciler-jobs.js';
 import { foldName, quoteName } from './row-keys.js';
 import {
@@ -73,16 +75,20 @@ export function describeCall(table: string, columns?: readonly string[]): string
 }
 
 /**
- * A table that is watched without `columns` has a condition that names all its columns. Migrations never see that
- * condition, so they can add and drop columns. See DESIGN.md.
+ * A table that is watched without `columns` has a condition that names all its columns, and every watched table has
+ * triggers that name its unique keys. Migrations see neither, so they can change columns and indexes. See DESIGN.md.
  */
 export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<void>> {
-  const read = () => readTables(sql.query.bind(sql));
+  const query = sql.query.bind(sql);
+  const read = () => readTables(query);
   const before = await read();
   const hold = await holdNewTables(sql);
   const watched = new Set<string>();
   newlyWatched.set(sql, watched);
-  for (const table of before.values()) {
+  for (const statement of await planRemoval(query)) await sql.execute(statement);
+  const logRemovedKeys = new Map<string, Awaited<ReturnType<typeof rememberKeys>>>();
+  for (const [source, table] of before) {
+    if (table.key.length > 0) logRemovedKeys.set(source, await rememberKeys(sql, table));
     const update = triggerName(table.name, 'update');
     const triggers = triggersOf(table, watchedColumns(table));
     if (hasAllColumnsMark(table.triggers[update]))
@@ -103,6 +109,10 @@ export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<
       if (!isContinuous || watched.has(source))
         await sql.execute(`INSERT INTO ${LOG} (source, row_key) VALUES (?, NULL)`, [source]);
     }
+    for (const [source, log] of logRemovedKeys) await log(after.get(source));
+    // A member can stop at an earlier version of the feature, while it waits for the others.
+    if (!(await readTables(query, [CONFLICTS_TABLE])).has(CONFLICTS_TABLE)) return;
+    for (const statement of await planUpdate(query)) await sql.execute(statement);
   };
 }
 
