@@ -1,5 +1,5 @@
 /** Converts the values that a statement compares directly with a column, or rejects the comparison. */
-import { itemsOf, keyword, type Nodes, split } from '../../client/sql/sql-tree.js';
+import { itemsOf, type Nodes, split } from '../../client/sql/sql-tree.js';
 import { unquoteString } from '../../client/sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
 import { isArithmetic, resolve } from './expression-types.js';
@@ -8,35 +8,22 @@ import { requireOrdered } from './ordering.js';
 import type { Scope } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
 import { familyOf, isEncoded, unsupported } from './stored-forms.js';
-import { branchesOf, COMPARISON, isSubquery, operandAt, partsOfCase } from './syntax.js';
+import { branchesOf, comparisonsIn, isList } from './syntax.js';
 import { isUtc, timestampSql } from './times.js';
-import { warnAboutResult } from './untranslated.js';
 import type { ValueType } from './value-type.js';
 
 const BY_ORDER = /^(?:[<>]=?|BETWEEN)$/;
 
 /** @param nodes one clause. Comparisons within its parentheses need another call. */
 export function convertComparisons(nodes: Nodes, scope: Scope, editor: StatementEditor): void {
-  if (keyword(nodes[0]) === 'CASE' && keyword(nodes[1]) !== 'WHEN') {
-    convertOperands(partsOfCase(nodes, /CASE|WHEN/), '=', scope, editor);
+  for (const { operator, operands } of comparisonsIn(nodes)) {
+    const [left = [], pattern = []] = operands;
+    if (operator !== 'LIKE')
+      convertOperands(operands, operator === 'CASE' ? '=' : operator, scope, editor);
+    // Without a left operand, it is the function like().
+    else if ((left.at(-1)?.kind ?? 'punctuation') !== 'punctuation')
+      addEscape(pattern, scope, editor);
   }
-  nodes.forEach((node, at) => {
-    const operator = keyword(node);
-    if (operator === 'NULLIF') convertOperands(itemsOf(nodes[at + 1]), operator, scope, editor);
-    if (!COMPARISON.test(operator)) return;
-    const left = operandAt(nodes, at - (keyword(nodes[at - 1]) === 'NOT' ? 2 : 1), -1);
-    let next = at + 1;
-    while (/^(?:NOT|DISTINCT|FROM)$/.test(keyword(nodes[next]))) next += 1;
-    const right = operandAt(nodes, next, 1);
-    if (operator === 'LIKE') {
-      // Without a left operand, it is the function like().
-      if ((left.at(-1)?.kind ?? 'punctuation') !== 'punctuation') addEscape(right, scope, editor);
-      return;
-    }
-    const others = operator === 'IN' && isList(right) ? itemsOf(right[0]) : [right];
-    if (operator === 'BETWEEN') others.push(operandAt(nodes, next + right.length + 1, 1));
-    convertOperands([left, ...others], operator, scope, editor);
-  });
 }
 
 /** The first operand with a known type determines the type of the others. */
@@ -54,7 +41,7 @@ function convertOperands(
     const branches = values.flatMap(branchesOf);
     const typeOf = (value: Nodes = []): ValueType | undefined => resolve(value, scope).type;
     const type =
-      encodedType(branches, scope, editor) ??
+      encodedType(branches, operator, scope, editor) ??
       typeOf(values.find(typeOf) ?? branches.find((it) => resolve(it, scope).name));
     if (type === undefined) return;
     if (BY_ORDER.test(operator)) requireOrdered(type);
@@ -66,8 +53,8 @@ function convertOperands(
       // In these places, a literal such as '' or '0000-00-00' stands for NULL.
       const isSubstitute = (isInner || operator === 'NULLIF') && text.startsWith("'");
       if (isSubstitute && conversion(unquoteString(text)) instanceof InvalidValue) {
-        const difference = `the literal is no value of ${type.declaration.name}, so SQLite compares it as text`;
-        warnAboutResult(editor.textOf(values.flat()), difference);
+        const difference = `the literal is no value of ${type.declaration.name}, so SQLite compares it as text; write a valid value, or test for NULL with IS NULL`;
+        editor.addDifference(comparisonText(values, operator, editor), difference);
       } else {
         editor.convert(value, conversion, expands);
       }
@@ -83,6 +70,7 @@ function convertOperands(
  */
 function encodedType(
   operands: readonly Nodes[],
+  operator: string,
   scope: Scope,
   editor: StatementEditor,
 ): ValueType | undefined {
@@ -100,13 +88,24 @@ function encodedType(
         isUtc() ? ` (${day} || ' 00:00:00.000') ` : ` ${timestampSql(`${day}, 'utc'`)} `,
       );
     } else if (wanted === 'json' || (wanted === 'timestamp' && family === 'text')) {
-      const difference = `SQLite compares the stored text of ${encoded.declaration.name}`;
-      warnAboutResult(editor.textOf(operands.flat()), difference);
+      const difference = `SQLite compares the stored text of ${encoded.declaration.name}; ${wanted === 'json' ? 'compare a value from json_extract()' : "convert the other operand with strftime('%Y-%m-%d %H:%M:%f', value, 'utc')"}`;
+      editor.addDifference(comparisonText(operands, operator, editor), difference);
     } else {
       throw unsupported(`Comparing a ${family} value with`, encoded);
     }
   }
   return encoded;
+}
+
+/** Names a comparison. Its operands need not be adjacent in the statement, as in a CASE. */
+function comparisonText(
+  operands: readonly Nodes[],
+  operator: string,
+  editor: StatementEditor,
+): string {
+  const [first, ...others] = operands.map((it) => editor.textOf(it));
+  if (operator === 'NULLIF') return `NULLIF(${[first, ...others].join(', ')})`;
+  return `${first} ${operator} ${others.length > 1 ? `(${others.join(', ')})` : others.join()}`;
 }
 
 /** Rounds arithmetic on decimals to the scale of its result. */
@@ -118,16 +117,6 @@ export function roundArithmetic(value: Nodes, scope: Scope, editor: StatementEdi
 /** A separate function, so that a cached plan does not keep the statement's nodes alive. */
 function operandConversion(type: ValueType, isWrite: boolean): (value: unknown) => unknown {
   return (value) => type.operand(value, isWrite);
-}
-
-/** The operand of IN, or a row such as `(i.at, i.id)` in keyset pagination. */
-function isList([first, second]: Nodes): boolean {
-  return (
-    first?.kind === 'group' &&
-    second === undefined &&
-    !isSubquery(first) &&
-    keyword(first.nodes[0]) !== 'CASE'
-  );
 }
 
 /** In both databases, a backslash escapes the next character of a pattern, unless ESCAPE names another one. */
