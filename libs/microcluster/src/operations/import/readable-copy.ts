@@ -32,6 +32,8 @@ export async function makeReadable(
   const checkable = readable.map((it) =>
     it.type === 'table' ? { ...it, sql: withoutVirtualValues(it.sql) } : it,
   );
+  // Never commit, because the engine would reject a schema that does not match the indexes.
+  await copy.begin('immediate', limits);
   await redefine(copy, stored, checkable, limits);
   await check();
   await redefine(copy, checkable, readable, limits);
