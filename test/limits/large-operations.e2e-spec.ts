@@ -51,6 +51,30 @@ describe.runIf(canLimitMemory)('with little memory', () => {
     expect(limits.map(({ kills }) => kills)).toEqual([0, 0, 0, 0]);
   });
 
+  it.each([
+    ['small', 1000, 4000],
+    ['large', 4, 1_000_000],
+  ])('returns most of its database in %s rows to several operators', async (_, count, bytes) => {
+    const { cluster, limits } = await machines([{ memory: 512 }]);
+    const [c1] = cluster.members;
+    await form(cluster, [c1]);
+    await valueOf(c1, CREATE);
+    let rows = 0;
+    for (; (await sizeOf(c1)) < 85; rows += count)
+      await valueOf(c1, insertRows(count, `hex(randomblob(${bytes / 2}))`));
+
+    const [, dump] = await Promise.all([
+      valueOf(c1, 'SELECT * FROM t'),
+      c1.request('GET', '/core/control/sql'),
+      valueOf(c1, 'SELECT * FROM t ORDER BY id DESC'),
+    ]);
+    expect((dump.metadata as { text: string }).text.match(/^INSERT INTO t /gm)).toHaveLength(rows);
+    expect(await sql(c1, 'DELETE FROM t RETURNING *')).toMatchObject({ status: 400 });
+
+    expect(await valueOf(c1, 'SELECT count(*) FROM t')).toBe(rows);
+    expect(limits[0].kills).toBe(0);
+  });
+
   it('rejects new rows through a member that is much smaller than the others', async () => {
     const { cluster, limits } = await machines([400, 2000, 2000].map((memory) => ({ memory })));
     const [c1, c2] = cluster.members;

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { rejectClusterTableChanges } from '../../database/tables/cluster-tables.js';
-import { dumpDatabase } from '../../database/copy/sql-dump.js';
+import { writeDump } from '../../database/copy/sql-dump.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
 import { escapedParts, textParts, type ResultOutput } from '../../database/sql/json-parts.js';
 import { previewSqlBatch } from '../../database/sql/sql-preview.js';
@@ -85,10 +85,12 @@ export class SqlEndpoints {
     const signal = this.withTimeout(request.signal);
     const isPlain = accepts(request, SQL_DUMP_TYPE);
     const format = isPlain ? { type: SQL_DUMP_TYPE } : enveloped('{"text":"', '"}');
-    return this.respond(request, format, async (output) => {
-      const sql = await dumpDatabase(engine, { schemaOnly: query.get('schema') === '1', signal });
-      for (const part of isPlain ? textParts(sql) : escapedParts(sql)) await output.write(part);
-    });
+    const options = { schemaOnly: query.get('schema') === '1', signal, limits: await sqlLimits() };
+    return this.respond(request, format, (output) =>
+      writeDump(engine, options, async (sql) => {
+        for (const part of isPlain ? textParts(sql) : escapedParts(sql)) await output.write(part);
+      }),
+    );
   }
 
   @CoreRoute('POST', '/core/internal/sql', BATCH)

@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SqliteEngine } from '@microcluster/dqlite';
 import { applyMigrations } from '../migrations/apply/migrations.js';
-import { dumpDatabase } from './sql-dump.js';
+import { dumpDatabase } from './sql-dump.fixture.js';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 
 let directory: string;
@@ -284,4 +284,11 @@ it('dumps from a single snapshot', async () => {
   } finally {
     await connection.release();
   }
+});
+
+it('refuses a row that is too large for the member, and names the alternative', async () => {
+  await session.execute('CREATE TABLE large AS SELECT zeroblob(5e6) AS body');
+
+  await expect(dump()).rejects.toThrow(/A row of "large" is larger than 4 MiB.*microctl backup/);
+  expect(await dump(true)).toContain('CREATE TABLE large');
 });

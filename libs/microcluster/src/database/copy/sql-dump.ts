@@ -1,7 +1,18 @@
 /** Dumps the database as SQL that the `sqlite3` shell can load (protocol.md, "SQL"). */
 import { sqlTokens } from '@microcluster/dqlite/internal';
-import { withConnection, type ConnectionSource } from '../sql/any-connection.js';
-import { mapTextLiterals, quoteName, quoteText, wrapLineEnds } from '../sql/sql-literals.js';
+import {
+  withConnection,
+  type AnyConnection,
+  type ConnectionSource,
+} from '../sql/any-connection.js';
+import { rowBytesSql, type ResultLimits } from '../sql/result-limits.js';
+import {
+  mapTextLiterals,
+  quoteAlways,
+  quoteName,
+  quoteText,
+  wrapLineEnds,
+} from '../sql/sql-literals.js';
 import {
   hasAutoincrement,
   SEQUENCES,
@@ -9,7 +20,7 @@ import {
   type TableCounter,
   type TableRows,
 } from './contents.js';
-import { readContentsAsLiterals, schemaObjects } from './read-contents.js';
+import { readContentsAsLiterals, schemaObjects, selectWholeTable } from './read-contents.js';
 import { isVirtualTable } from './virtual-tables.js';
 
 /** What to dump. */
@@ -17,20 +28,23 @@ export interface DumpOptions {
   /** Only the schema, without rows. */
   readonly schemaOnly: boolean;
   readonly signal: AbortSignal;
+  readonly limits: ResultLimits;
 }
 
 /**
  * Dumps every object in creation order from one snapshot, with each table followed by its rows. Like the shell, it
  * inserts virtual tables directly into the schema table, because their shadow tables hold their contents.
  *
- * @returns the SQL, with a newline after each statement. A statement may span several lines.
- * @throws the database's error
+ * @param write receives the SQL in parts, with a newline after each statement. A statement may span several lines.
+ * @throws the database's error; MicroclusterError 400 if a row exceeds `limits`
  */
-export async function dumpDatabase(
+export async function writeDump(
   engine: ConnectionSource,
-  { schemaOnly, signal }: DumpOptions,
-): Promise<string> {
-  return withConnection(engine, signal, async (connection) => {
+  options: DumpOptions,
+  write: (sql: string) => Promise<void>,
+): Promise<void> {
+  const { schemaOnly, signal, limits } = options;
+  const read = async (connection: AnyConnection): Promise<void> => {
     await connection.begin('deferred', { signal });
     const records = schemaOnly
       ? await schemaObjects(connection, { signal })
@@ -41,10 +55,36 @@ export async function dumpDatabase(
       else if (record.kind === 'rows') dump.addRows(record);
       else if (record.kind === 'counter') dump.addCounter(record);
       else if (record.value !== 0) dump.addLine(`PRAGMA ${record.name}=${record.value};`);
+      await write(dump.take());
+      if (record.kind === 'object' && !schemaOnly)
+        await rejectLargeRows(connection, record, options);
     }
     await connection.rollback();
-    return dump.finish(schemaOnly);
+    dump.finish(schemaOnly);
+    await write(dump.take());
+  };
+  await withConnection(engine, signal, (connection) =>
+    limits.inTurn(signal, () => read(connection)),
+  );
+}
+
+/** The database copies a value several times to format it as a literal. */
+async function rejectLargeRows(
+  connection: AnyConnection,
+  object: SchemaObject,
+  { signal, limits }: DumpOptions,
+): Promise<void> {
+  if (object.type !== 'table' || isVirtualTable(object)) return;
+  const { table, columns } = await selectWholeTable(connection, object.name, 'computed', {
+    signal,
   });
+  const isLarge = `${rowBytesSql(columns.map(quoteAlways))} > ${limits.maxBytes}`;
+  const sql = `SELECT 1 FROM ${quoteName(table)} WHERE ${isLarge} LIMIT 1`;
+  if ((await connection.run(sql, [], { signal })).rows.length === 0) return;
+  throw limits.tooLarge(
+    `A row of "${table}" is`,
+    'run "microctl backup FILE", and then "sqlite3 FILE .dump"',
+  );
 }
 
 class Dump {
@@ -80,13 +120,20 @@ class Dump {
     this.counters.push(`INSERT INTO ${SEQUENCES} VALUES(${quoteText(table)},${value});`);
   }
 
-  finish(schemaOnly: boolean): string {
+  finish(schemaOnly: boolean): void {
     if (this.hasCounters && !schemaOnly) {
       this.lines.push(`DELETE FROM ${SEQUENCES};`, ...this.counters);
     }
     if (this.schemaIsWritable) this.addLine('PRAGMA writable_schema=OFF;');
     this.addLine('COMMIT;');
-    return `${this.lines.join('\n')}\n`;
+  }
+
+  /** Removes and returns the lines that were added since the last call. */
+  take(): string {
+    return this.lines
+      .splice(0)
+      .map((line) => `${line}\n`)
+      .join('');
   }
 
   private addVirtualTable(name: string, sql: string): void {

@@ -8,7 +8,7 @@ import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { applyGlobalPatch } from '../migrations/apply/global-patch.js';
 import { applyMigrations } from '../migrations/apply/migrations.js';
 import { runSqlBatch } from '../sql/sql-batch.fixture.js';
-import { dumpDatabase } from '../copy/sql-dump.js';
+import { dumpDatabase } from '../copy/sql-dump.fixture.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
 import { MembersTable } from '../tables/members-table.js';

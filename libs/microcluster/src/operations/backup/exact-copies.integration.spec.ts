@@ -23,7 +23,7 @@ import {
 } from '../../database/copy/outdated-rows.fixture.js';
 import { readContents } from '../../database/copy/read-contents.js';
 import { applyMigrations } from '../../database/migrations/apply/migrations.js';
-import { dumpDatabase } from '../../database/copy/sql-dump.js';
+import { dumpDatabase } from '../../database/copy/sql-dump.fixture.js';
 import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import { dropContents } from '../../database/copy/write-contents.js';
 import { withConnection } from '../../database/sql/any-connection.js';

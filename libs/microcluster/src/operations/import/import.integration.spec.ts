@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
 import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import { redefine } from '../../database/copy/outdated-rows.fixture.js';
-import { dumpDatabase } from '../../database/copy/sql-dump.js';
+import { dumpDatabase } from '../../database/copy/sql-dump.fixture.js';
 import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import { dropContents } from '../../database/copy/write-contents.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
