@@ -127,7 +127,7 @@ function persist<T>(
         const call = (given: readonly unknown[]): Promise<T> =>
           Reflect.apply(EntityManager.prototype[method], bound, given);
         const runner = bound.queryRunner;
-        const isNested = runner instanceof TransactionalQueryRunner && runner.isTransactionActive;
+        const isNested = runner instanceof TransactionalQueryRunner && runner.currentLevel();
         if (isNested && needsTransaction(dataSource, method, args))
           return runner.atomically(() => call(args));
         const actual =

@@ -5,6 +5,7 @@ import type { EngineDriver } from './compat/schema-query-runner.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { portedFrom } from './ported/ported-from.js';
 import type { TransactionLevel } from './transaction-level.js';
+import { transactionScopes } from './transaction-scope.js';
 import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';
 
 /** Its own transactions are savepoints. It rejects statements once the joined transaction has ended. */
@@ -44,7 +45,8 @@ export class JoinedQueryRunner extends PooledQueryRunner {
    * That does not apply in a callback or a subscriber that has received this runner, where it is in a transaction too.
    */
   private rejectIndependentTransaction(): void {
-    if (portedFrom(this.dataSource) === undefined || this.currentScope()?.runner === this) return;
+    if (portedFrom(this.dataSource) === undefined) return;
+    if (transactionScopes.find(({ runner }) => runner === this)) return;
     throw new DqliteError('STATEMENT_REFUSED', {
       statement: 'The transaction of a new query runner',
       reason:

@@ -4,12 +4,12 @@ import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
 import { IdleTimeoutConnection } from './idle-timeout-connection.js';
 import { consistencyOf, currentOptions } from './query-options.js';
 import { TracedEngine } from './traced-engine.js';
-import { SchemaQueryRunner } from './compat/schema-query-runner.js';
+import { RebuildingQueryRunner } from './compat/rebuilding-query-runner.js';
 
 /** The default deadline in a migration. Rebuilding a large table takes longer than an ordinary query is allowed to. */
 const MIGRATION_DEADLINE_MS = 600_000;
 
-export abstract class LeasingQueryRunner extends SchemaQueryRunner {
+export abstract class LeasingQueryRunner extends RebuildingQueryRunner {
   /** The dedicated connection, which this runner holds during a transaction or after `connect()`. */
   protected dedicated: SqlConnection | undefined;
   /**

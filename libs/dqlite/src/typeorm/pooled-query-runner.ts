@@ -223,6 +223,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     }
     const locking = lockOptimisticCaller(this);
     if (locking) await locking;
+    if (statement.kind === 'ddl') this.schemaChanged();
     switch (statement.kind) {
       case 'begin':
         await this.beginNow(
@@ -275,7 +276,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
           sent = rebind((await this.runNow(statementCall(new BoundStatement(DEFINITIONS)))).rows);
         }
       : undefined;
-    if (level) return level.run(this.createDeadline, send, prepare);
+    if (level) return level[isRead ? 'read' : 'run'](this.createDeadline, send, prepare);
     const start = prepare ? () => prepare().then(send) : send;
     return outlivedTransaction(this.driver, this.createDeadline)?.then(start) ?? start();
   }
@@ -285,7 +286,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
    * and a rollback cannot undo a read.
    */
   private levelOfRead(): TransactionLevel | undefined {
-    return this.currentLevel()?.descend(({ isExplicit }) => isExplicit);
+    return this.currentLevel()?.levelOfRead;
   }
 
   private async runNow<T>({ statement, send }: Call<T>): Promise<T> {

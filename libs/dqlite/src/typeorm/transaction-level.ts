@@ -15,7 +15,7 @@ import type { PendingRows } from './compat/saved-rows.js';
 
 /** Subjects of the message when a wait times out. */
 const WAITING_FOR_CHILD =
-  'Waiting for a nested transaction, which must not itself wait for its parent or a sibling,';
+  'Waiting for a nested transaction or for the subscribers of a save(), which must not wait for their parent or a sibling,';
 const WAITING_FOR_WORK = 'Work that a transaction started and did not await';
 const WAITING_FOR_END = 'Waiting for the end of the transaction that started this query';
 
@@ -69,7 +69,7 @@ export class TransactionLevel {
   constructor(
     readonly connection: SqlConnection,
     readonly owner: LevelOwner,
-    readonly parent?: TransactionLevel,
+    public parent?: TransactionLevel,
   ) {
     this.depth = (parent?.depth ?? 0) + 1;
     this.running = parent?.running ?? new Set();
@@ -92,6 +92,11 @@ export class TransactionLevel {
   /** Whether this is the outermost level, and has committed. */
   get isDurable(): boolean {
     return this.isCommitted && this.parent === undefined;
+  }
+
+  /** Whether the reads of its parent run in this level, instead of waiting for its end. */
+  get admitsReads(): boolean {
+    return this.owner.isExplicit;
   }
 
   get hasEnded(): boolean {
@@ -121,6 +126,11 @@ export class TransactionLevel {
   /** Follows the open children for as long as they match. */
   descend(matches: (owner: LevelOwner) => boolean): TransactionLevel {
     return this.child && matches(this.child.owner) ? this.child.descend(matches) : this;
+  }
+
+  /** The level in which a read of this level runs. */
+  get levelOfRead(): TransactionLevel {
+    return this.child?.admitsReads === true ? this.child.levelOfRead : this;
   }
 
   /** The outermost open descendant that matches. */
@@ -187,6 +197,11 @@ export class TransactionLevel {
     }
   }
 
+  /** Like {@link run}, for a statement that only reads. */
+  read<T>(...call: Parameters<typeof this.run<T>>): Promise<T> {
+    return this.run(...call);
+  }
+
   /**
    * Starts a stream like any statement. An open stream does not block a later child, which buffers the remaining rows
    * instead.
@@ -197,7 +212,7 @@ export class TransactionLevel {
   ): AsyncGenerator<SqlRow, void> {
     const rows = new BufferedRows(source);
     try {
-      let next = await this.run(createDeadline, () => {
+      let next = await this.read(createDeadline, () => {
         this.streams.add(rows);
         return rows.next();
       });
@@ -208,8 +223,15 @@ export class TransactionLevel {
     }
   }
 
-  /** Opens a child once the connection is free. The caller sends its SAVEPOINT, and must end it. */
-  async nest(createDeadline: DeadlineFactory, owner: LevelOwner): Promise<TransactionLevel> {
+  /**
+   * Opens a child once the connection is free. The caller sends its SAVEPOINT, and must end it.
+   *
+   * @param child its owner, or a level that has not used the connection yet
+   */
+  async nest(
+    createDeadline: DeadlineFactory,
+    child: LevelOwner | TransactionLevel,
+  ): Promise<TransactionLevel> {
     const level = this.tryLock() ? this : await this.lockEffective(createDeadline());
     try {
       await Promise.allSettled(this.running);
@@ -220,7 +242,11 @@ export class TransactionLevel {
       level.lock.release();
       throw error;
     }
-    level.child = new TransactionLevel(this.connection, owner, level);
+    level.child =
+      child instanceof TransactionLevel
+        ? child
+        : new TransactionLevel(this.connection, child, level);
+    level.child.parent = level;
     return level.child;
   }
 
@@ -331,7 +357,7 @@ export class TransactionLevel {
     return failure instanceof DqliteError ? failure : transactionEnded(failure);
   }
 
-  private close(state: State): void {
+  protected close(state: State): void {
     this.state = state;
     this.endListeners?.forEach((listener) => listener());
     this.endListeners = undefined;

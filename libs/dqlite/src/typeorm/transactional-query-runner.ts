@@ -13,7 +13,7 @@ import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
 import { databaseErrorOf, errorAfterCommit, isDqliteError } from '../errors/index.js';
 import { CommitSharing } from './commit-sharing.js';
-import { inSavepoint } from './operation-savepoint.js';
+import { OperationLevel } from './operation-level.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import type { EngineDriver } from './compat/schema-query-runner.js';
@@ -100,8 +100,11 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     const parent = this.currentLevel();
     if (parent === undefined)
       return this.transaction(work, { isolation: undefined, isDedicated: false });
-    const nested = { runner: this, parent, createDeadline: this.createDeadline };
-    return inSavepoint({ ...nested, options: () => this.callOptions() }, work);
+    return new OperationLevel(parent, () => this.callOptions()).perform(
+      this,
+      this.createDeadline,
+      work,
+    );
   }
 
   /**
@@ -347,7 +350,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   }
 
   /** The caller's innermost scope that uses this runner's connection. */
-  protected currentScope(): TransactionScope | undefined {
+  private currentScope(): TransactionScope | undefined {
     const base = this.base?.effective;
     return transactionScopes.find(
       ({ runner, level }) => runner === this || (base !== undefined && !!level?.isWithin(base)),

@@ -1,4 +1,5 @@
 /** Contract: inside a transaction, an operation that rejects stores nothing, and one that commits says so truthfully. */
+import { setTimeout } from 'node:timers/promises';
 import { type EntityManager, EntitySchema, type ObjectLiteral } from 'typeorm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -112,6 +113,53 @@ describe.each(ENGINES)('a failed operation in a transaction on $name', (engine) 
     expect(await stored()).toEqual([{ name: 'a', lines: 0 }]);
     expect(await db.manager.count(Tag)).toBe(1);
     expect(events).toEqual(['start', 'commit']);
+  });
+
+  it('runs the before hooks of concurrent calls at the same time', async () => {
+    const { promise: bothStarted, resolve } = Promise.withResolvers<void>();
+    let started = 0;
+    db.subscribers.push({
+      beforeInsert() {
+        if (++started === 2) resolve();
+        return bothStarted;
+      },
+    });
+
+    await db.transaction((it) => Promise.all(['a', 'b'].map((name) => it.save(Order, { name }))));
+
+    expect(await stored()).toHaveLength(2);
+  });
+
+  it('lets a subscriber wait for a read of the enclosing transaction', async () => {
+    const [hookRuns, count] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
+    db.subscribers.push({ afterInsert: () => (hookRuns.resolve(), count.promise) });
+
+    await db.transaction(async (manager) => {
+      const saving = manager.save(Order, { name: 'a' });
+      await hookRuns.promise;
+      count.resolve(manager.count(Tag));
+      await saving;
+    });
+
+    expect(await count.promise).toBe(0);
+  });
+
+  it('commits a write that a subscriber has not awaited', async () => {
+    const saved = Promise.withResolvers<void>();
+    let insert: Promise<unknown> | undefined;
+    db.subscribers.push({
+      afterInsert: ({ metadata }) =>
+        void (metadata.name === 'orders' && (insert = db.manager.insert(Tag, {}))),
+      beforeInsert: ({ metadata }) =>
+        metadata.name === 'tags' && saved.promise.then(() => setTimeout(5)),
+    });
+
+    await db.transaction((manager) =>
+      manager.save(Order, { name: 'a' }).then(() => saved.resolve()),
+    );
+
+    await insert;
+    expect(await db.manager.count(Tag)).toBe(1);
   });
 });
 

@@ -64,14 +64,16 @@ describe.each(ENGINES)('the last write on $name', (engine) => {
     expect(await db.query('SELECT * FROM uses')).toEqual([{ key: 5 }]);
   });
 
-  it('is available in a batch after an INSERT that certainly adds a row', async () => {
-    const ignoring = "INSERT OR IGNORE INTO keys VALUES (9, 'cy')";
-    await expect(db.batch([{ sql: ignoring }, { sql: ADD_USE }])).rejects.toMatchObject({
-      ...REFUSED,
-      statementIndex: 1,
-    });
+  it('is available in a batch after an INSERT that has added a row', async () => {
+    await db.query('CREATE TABLE quiet (id integer PRIMARY KEY ON CONFLICT IGNORE)');
+    const ignoring = [{ sql: 'INSERT INTO quiet VALUES (9)' }, { sql: ADD_USE }];
+    await db.batch(ignoring);
 
-    await db.batch([{ sql: ignoring, expectAffected: 1 }, { sql: ADD_USE }]);
+    const counted = [{ sql: 'UPDATE others SET id = id + 1' }, ...ignoring];
+    await expect(db.batch(counted)).rejects.toMatchObject({ ...REFUSED, statementIndex: 1 });
+    await db.transaction(() => expect(db.batch(counted)).rejects.toThrow('no new row'));
+    expect(await db.query('SELECT id FROM others')).toEqual([{ id: OTHERS_ID }]);
+
     const [, read] = await db.batch([
       { sql: 'INSERT INTO others (id) VALUES (3)' },
       { sql: 'SELECT * FROM others WHERE id = last_insert_rowid()' },

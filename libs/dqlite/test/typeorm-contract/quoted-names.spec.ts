@@ -8,7 +8,7 @@ import { databasesOn, ENGINES } from './engines.fixture.js';
 const SETUP = [
   'CREATE TABLE orders (id integer PRIMARY KEY, status text, "a ""b"" `c`" text, paid datetime)',
   "INSERT INTO orders (status) VALUES ('paid'), ('paid'), ('draft')",
-  'CREATE TABLE history (status text)',
+  'CREATE TABLE history (status text, raise integer)',
 ];
 const MISSING = /no such column: state\b.*single quotes/;
 const STATE = `SELECT (SELECT group_concat(status) FROM orders) AS orders, group_concat(sql) AS schema FROM sqlite_master`;
@@ -29,6 +29,7 @@ const READS = [
 const WRITES = [
   'DELETE FROM "orders" WHERE "state" <> \'paid\'',
   'UPDATE "orders" SET "status" = "state"',
+  'UPDATE history SET raise = 5 WHERE "state" <> \'\'',
   'INSERT INTO "history"("status") SELECT "state" FROM "orders"',
   'INSERT INTO "history" ("status") VALUES ((SELECT "state" FROM orders))',
   'INSERT INTO orders (id) VALUES (1) ON CONFLICT ("id") DO UPDATE SET "status" = "state"',
@@ -50,7 +51,7 @@ const DEFINITIONS = [
   `CREATE TRIGGER g BEFORE UPDATE OF "status" ON "history" WHEN (SELECT max("state") FROM orders) = old.status
    BEGIN SELECT RAISE(ABORT, "It is paid"); END`,
   `CREATE TRIGGER g AFTER DELETE ON history BEGIN SELECT CASE WHEN OLD.status = '' THEN RAISE(IGNORE) END;
-   INSERT INTO history SELECT "state" FROM orders; END`,
+   INSERT INTO history (status) SELECT "state" FROM orders; END`,
 ];
 
 const corrected = (sql: string) => sql.replaceAll('"state"', '"status"');
@@ -148,9 +149,28 @@ describe.each(ENGINES)('a name in double quotes on $name', (engine) => {
     await db.query('CREATE TABLE later (status text)');
 
     await expect(db.query('SELECT * FROM v')).rejects.toThrow(MISSING);
-    await expect(db.query("INSERT INTO history VALUES ('')")).rejects.toThrow(MISSING);
+    await expect(db.query("INSERT INTO history (status) VALUES ('')")).rejects.toThrow(MISSING);
     await db.query('ALTER TABLE later ADD COLUMN state text');
     expect(await db.query('SELECT * FROM v')).toEqual([]);
+  });
+
+  it.each([
+    ['view', 'CREATE VIEW d AS SELECT "paid" FROM orders'],
+    [
+      'trigger',
+      'CREATE TRIGGER d AFTER INSERT ON history BEGIN DELETE FROM orders WHERE "Paid" <> 2; END',
+    ],
+  ])('keeps its column from being dropped in a %s', async (type, sql) => {
+    await db.query(sql);
+    const drop = 'ALTER TABLE orders DROP paid';
+
+    await expect(db.query(drop)).rejects.toThrow(`The ${type} d would fail`);
+    await db.transaction((manager) =>
+      expect(manager.query(drop)).rejects.toThrow('no such column'),
+    );
+
+    expect(await db.query('SELECT paid FROM orders')).toHaveLength(3);
+    await db.query('ALTER TABLE orders DROP COLUMN status');
   });
 
   it('is a string in a default, as on the reference', async () => {
@@ -163,7 +183,7 @@ describe.each(ENGINES)('a name in double quotes on $name', (engine) => {
     const definitions = {
       t: 'CREATE TABLE t (status text CHECK (status <> "bad"))',
       v: 'CREATE VIEW v AS SELECT "fixed" AS kind FROM t',
-      g: 'CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO history VALUES ("added"); END',
+      g: 'CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO history (status) VALUES ("added"); END',
     };
     await using runner = db.createQueryRunner();
     await runner.query('PRAGMA writable_schema = ON');
@@ -171,6 +191,7 @@ describe.each(ENGINES)('a name in double quotes on $name', (engine) => {
     await runner.query('PRAGMA writable_schema = OFF');
 
     await expect(runner.query('CREATE VIEW w AS SELECT "state"')).rejects.toThrow(MISSING);
+    await db.query(definitions.t.replace('TABLE', 'TABLE IF NOT EXISTS'));
     await db.query('CREATE VIEW w AS SELECT "kind" FROM v');
     await db.query("INSERT INTO t VALUES ('good')");
     await expect(db.query("INSERT INTO t VALUES ('bad')")).rejects.toThrow('CHECK');

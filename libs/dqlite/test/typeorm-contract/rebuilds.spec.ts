@@ -132,15 +132,44 @@ describe.each(ENGINES)('a rebuild on $name', (engine) => {
     );
   });
 
+  it('applies the new name of a column to everything that it keeps', async () => {
+    await runner.renameColumn('accounts', 'unused', 'used');
+    await runner.query(
+      'CREATE TABLE t (a text CHECK (a <> \'\'), "end" text, "desc" text, balance)',
+    );
+    await runner.query('CREATE UNIQUE INDEX i ON t (lower(a) DESC)');
+    await runner.query(
+      'CREATE TRIGGER g AFTER UPDATE OF a ON t BEGIN INSERT INTO history (balance) VALUES (new.a); END',
+    );
+    await runner.query("INSERT INTO t (a) VALUES ('x'), ('y')");
+
+    await runner.renameColumn('t', 'a', 'b');
+    await runner.dropColumns('t', ['end', 'desc', 'balance']);
+
+    await expect(db.query('UPDATE accounts SET used = 0')).rejects.toThrow('CHECK');
+    await expect(db.query("UPDATE t SET b = 'X' WHERE b = 'y'")).rejects.toThrow('UNIQUE');
+    await db.query("UPDATE t SET b = '42' WHERE b = 'x'");
+    expect(await db.query('SELECT 1 FROM history WHERE balance = 42')).toHaveLength(1);
+  });
+
+  it('accepts a primary key that is also unique, and replaces a list of values with an enum', async () => {
+    await db.query("CREATE TABLE t (id text PRIMARY KEY UNIQUE, a text CHECK (a in ('x')))");
+
+    await runner.changeColumn(
+      't',
+      'a',
+      new TableColumn({ name: 'a', type: 'varchar', enum: ['y'] }),
+    );
+
+    expect(await db.query("INSERT INTO t VALUES ('1', 'y')")).toBe(1);
+  });
+
   it('is refused if something that it would keep uses a column that it removes', async () => {
     expect(await refusalOf(() => runner.dropColumn('accounts', 'email'))).toMatch(
       /index by_email uses/,
     );
     expect(await refusalOf(() => runner.dropColumn('accounts', 'balance'))).toMatch(
       /trigger keep uses/,
-    );
-    expect(await refusalOf(() => runner.renameColumn('accounts', 'unused', 'used'))).toMatch(
-      /CHECK \(unused > 0\) uses .*RENAME COLUMN/,
     );
   });
 
@@ -156,17 +185,19 @@ describe.each(ENGINES)('a rebuild on $name', (engine) => {
     );
   });
 
-  it('is refused if TypeORM has an outdated copy of the table', async () => {
+  it('follows the changes that the runner has made in SQL, and refuses an outdated Table', async () => {
     await runner.addColumn('owners', note());
+    const outdated = (await runner.getTable('owners'))?.clone() ?? 'owners';
     await runner.query('ALTER TABLE owners ADD COLUMN added text');
     await runner.query("INSERT INTO owners (added) VALUES ('kept')");
-    expect(await refusalOf(() => runner.dropColumn('owners', 'note'))).toMatch(
-      /column added.*getTable/,
-    );
 
-    await runner.getTable('owners');
     await runner.dropColumn('owners', 'note');
+
     expect(await db.query('SELECT * FROM owners')).toEqual([{ id: 1, added: 'kept' }]);
+    const other = new TableColumn({ name: 'other', type: 'text', isNullable: true });
+    expect(await refusalOf(() => runner.addColumn(outdated, other))).toMatch(
+      /lose the column added/,
+    );
   });
 
   it('is refused while foreign keys would delete the rows of another table', async () => {

@@ -12,6 +12,9 @@ const MISTAKES = [
   define('CREATE TABLE notes (text TEXT'),
   define('CREATE TABLE note (text TEXT, tag TEXT)'),
   define('CREATE TABLE notes (text TEXT)'),
+  define('CREATE TABLE notes (text TEXT, new TEXT, tag TEXT)'),
+  `UPDATE sqlite_schema SET sql = 'CREATE TABLE ids (id INTEGER, a, b)' WHERE name = 'ids'`,
+  `UPDATE sqlite_schema SET sql = 'CREATE TABLE ids (id INTEGER PRIMARY KEY, a b)' WHERE name = 'ids'`,
   define('CREATE TABLE notes (tag TEXT, text TEXT)'),
   define('CREATE TABLE notes (text TEXT, tag TEXT NOT NULL)'),
   define('CREATE TABLE notes (text TEXT UNIQUE, tag TEXT)'),
@@ -32,6 +35,7 @@ describe.each(ENGINES)('an edit of the schema on $name', (engine) => {
     database = databases.fresh();
     db = await databases.open({ database });
     await db.query('CREATE TABLE notes (text TEXT NOT NULL, tag TEXT)');
+    await db.query('CREATE TABLE ids (id INTEGER PRIMARY KEY, a, b)');
     await db.query('CREATE INDEX by_tag ON notes (tag)');
     await db.query("INSERT INTO notes VALUES ('kept', NULL)");
     runner = db.createQueryRunner();
@@ -85,6 +89,6 @@ describe.each(ENGINES)('an edit of the schema on $name', (engine) => {
     const batch = [{ sql: 'DELETE FROM sqlite_master', parameters: [] }];
     await expect(connection.batch(batch)).rejects.toThrow('sqlite_master');
     await expect(connection.batch(batch, { asOneWrite: true })).rejects.toThrow('sqlite_master');
-    expect(await reopened(SCHEMA)).toHaveLength(2);
+    expect(await reopened(SCHEMA)).toHaveLength(3);
   });
 });

@@ -3,7 +3,8 @@ import { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
 import { LastWrite } from './last-write.js';
-import { type CheckedConnection, SchemaChecks } from './schema-checks.js';
+import type { CheckedConnection } from './checked-connection.js';
+import { SchemaChecks } from './schema-checks.js';
 import { CLEAN_UP_MS, type StatementRunner } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
 

@@ -5,12 +5,12 @@
 import { DqliteError } from '../../errors/index.js';
 import type { LastWriteFunction } from '../sql/last-write-use.js';
 import type { Statement } from '../sql/statement.js';
-import { atStatement, type Sequence } from './sequence.js';
+import { atStatement, hasAddedRow, type Sequence } from './sequence.js';
 import type { ExecResult } from './statement-runner.js';
 
 const ADVICE: Readonly<Record<LastWriteFunction, string>> = {
   last_insert_rowid:
-    'no earlier INSERT of the same transaction is known to have added a row. Use the result of the INSERT, add RETURNING to it, or run both statements in one transaction',
+    'no earlier INSERT of the same transaction has reported a new row. Take the id from the result of the INSERT or from its RETURNING clause, or run a plain INSERT and this statement in one transaction',
   changes:
     'no write precedes it in the same transaction. Use the result of the write, or run both statements in one transaction',
   total_changes: 'it runs outside a transaction. Use the results of the writes',
@@ -45,34 +45,25 @@ export class LastWrite {
     expected.#hasWritten = this.#hasWritten;
     expected.#hasRunInsert = this.#hasRunInsert;
     expected.#hasAddedRow = this.#hasAddedRow;
-    for (const [at, { statement, index, expectAffected = 0 }] of steps.entries()) {
-      // A statement that completes an INSERT has its index. Its caller discards the result if no row was added.
-      const previous = steps[at - 1];
-      const completesInsert = previous?.statement.insert !== undefined && previous.index === index;
+    for (const { statement, index } of steps) {
       try {
-        if (!completesInsert) expected.check(statement, inTransaction);
+        expected.check(statement, inTransaction);
       } catch (error) {
         throw atStatement(error, index);
       }
-      const { insert } = statement;
-      expected.#add(
-        statement,
-        insert === 'certain' || (insert === 'optional' && expectAffected > 0),
-      );
+      // If that matters, the sequence stops at an INSERT that adds no row (`Step.mustAddRow`).
+      expected.#add(statement, true);
     }
   }
 
-  record(statement: Statement, { lastInsertId, rowsAffected }: ExecResult): void {
-    // A result with rows has no id.
-    const hasReturnedNewRow =
-      statement.returning && statement.insert !== 'upsert' && rowsAffected > 0;
-    this.#add(statement, lastInsertId !== 0 || hasReturnedNewRow);
+  record(statement: Statement, result: ExecResult): void {
+    this.#add(statement, hasAddedRow(statement, result));
   }
 
-  #add({ kind, insert }: Statement, hasAddedRow: boolean): void {
+  #add({ kind, insert }: Statement, addsRow: boolean): void {
     this.#hasWritten ||= kind === 'write';
     this.#hasRunInsert ||= insert !== undefined;
-    this.#hasAddedRow ||= insert !== undefined && hasAddedRow;
+    this.#hasAddedRow ||= insert !== undefined && addsRow;
   }
 }
 

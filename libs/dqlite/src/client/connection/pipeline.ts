@@ -124,7 +124,7 @@ export class Pipeline {
           }
         },
       });
-      serverKnows = link !== undefined && link.expectedRows === step.expectRows;
+      serverKnows = link !== undefined && link.expectedRows === step.expectRows && !step.mustAddRow;
     }
     if (undo !== undefined) {
       const isNeeded = (): boolean => outcome.error !== undefined;

@@ -6,38 +6,22 @@
  * - A transaction that has used `writable_schema` commits only a schema that SQLite can load and that fits the rows.
  */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import type { SqlValue } from '../../values.js';
-import { definitionProbes } from '../sql/definition-probes.js';
-import { ambiguousNames, missingColumn, withStrictNames } from '../sql/quoted-names.js';
-import { splitStatements } from '../sql/split-statements.js';
+import { keepsLayout } from '../sql/edited-definitions.js';
 import { quoteAlways } from '../sql/sql-names.js';
-import { statementHead } from '../sql/statement-head.js';
 import type { Statement } from '../sql/statement.js';
+import type { CheckedConnection, Rows } from './checked-connection.js';
+import { withNameChecks } from './name-checks.js';
 
-type Rows = readonly (readonly SqlValue[])[];
-
-/** The connection during one call. No other statement runs on it until that call ends. */
-export interface CheckedConnection {
-  readonly inTransaction: boolean;
-  run(sql: string): Promise<Rows>;
-  /** Runs `work` in a new transaction. */
-  transaction<T>(work: () => Promise<T>): Promise<T>;
-  /** Rolls the caller's transaction back, and rejects further statements until the caller rolls it back too. */
-  abort(): Promise<void>;
-}
-
-/** Makes SQLite load the schema, if the connection's copy is missing or outdated. */
-const LOAD_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';
 /** Discards the connection's copy of the schema, and turns off the setting, under which SQLite ignores its errors. */
 const RESET = 'PRAGMA writable_schema = RESET';
-const OBJECTS = `SELECT rootpage, tbl_name, quote(type) || quote(name) || quote(tbl_name) || quote(sql)
-  FROM sqlite_master ORDER BY rootpage`;
+const OBJECTS = 'SELECT rootpage, type, name, tbl_name, sql FROM sqlite_master ORDER BY rootpage';
 
 /** What a transaction has done under `writable_schema`. */
 interface Edits {
-  /** For the text of each row of `sqlite_master`: its table, and how often it was added rather than removed. */
-  readonly rows: Map<SqlValue | undefined, { readonly table: string; count: number }>;
-  hasMovedPages: boolean;
+  /** For each row of `sqlite_master` as JSON: its table, and how often it was added rather than removed. */
+  readonly rows: Map<string, { readonly table: string; count: number }>;
+  /** Set if an edit has separated the rows from their definition. */
+  problem?: string;
 }
 
 export class SchemaChecks {
@@ -58,7 +42,7 @@ export class SchemaChecks {
   appliesTo({ kind, target, editsSchema, sql }: Statement): boolean {
     if (kind === 'pragma' && /^writable_schema$/i.test(target?.name ?? ''))
       this.#mayBeWritable = true;
-    return editsSchema || (kind === 'ddl' && (this.#mayBeWritable || sql.includes('"')));
+    return editsSchema || (kind === 'ddl' && (this.#mayBeWritable || /"|\bDROP\b/i.test(sql)));
   }
 
   /** @param execute runs the statement, or another spelling of it */
@@ -95,8 +79,8 @@ export class SchemaChecks {
     execute: (statement: Statement) => Promise<T>,
   ): Promise<(() => Promise<T>) | undefined> {
     if (!statement.editsSchema && !(this.#mayBeWritable && (await isWritable(connection))))
-      return withProbes(statement, connection, execute);
-    const edits = (this.#edits ??= { rows: new Map(), hasMovedPages: false });
+      return withNameChecks(statement, connection, execute);
+    const edits = (this.#edits ??= { rows: new Map() });
     if (!statement.editsSchema) return () => execute(statement);
     return async () => {
       const before = await connection.run(OBJECTS);
@@ -143,41 +127,18 @@ async function isWritable(connection: CheckedConnection): Promise<boolean> {
   return setting === 1;
 }
 
-/** @returns undefined if the definition has no name that could be read as a string */
-function withProbes<T>(
-  statement: Statement,
-  connection: CheckedConnection,
-  execute: (statement: Statement) => Promise<T>,
-): (() => Promise<T>) | undefined {
-  const [text] = splitStatements(statement.sql);
-  if (text === undefined) return undefined;
-  const { action = '', target } = statementHead(text);
-  const { statements, isResolvedLater } = definitionProbes(text.sql, action, target?.name ?? '');
-  const probes = statements
-    .map((sql) => ({ sql, names: splitStatements(sql).flatMap(ambiguousNames) }))
-    .filter(({ names }) => names.length > 0);
-  if (probes.length === 0) return undefined;
-  return async () => {
-    await connection.run(LOAD_SCHEMA);
-    let isChecked = true;
-    for (const { sql, names } of probes) {
-      await connection.run(`EXPLAIN QUERY PLAN ${sql}`).catch((error: unknown) => {
-        if (!isDqliteError(error, 'SQL')) throw error;
-        if (names.some((it) => it.text === missingColumn(error.serverMessage))) throw error;
-        isChecked = false;
-      });
-    }
-    // A table or an index reports the other error itself. In backticks, an unknown name fails when the object is used.
-    const needsBackticks = !isChecked && isResolvedLater;
-    return execute(needsBackticks ? { ...statement, sentSql: withStrictNames(text) } : statement);
-  };
-}
-
 function recordEdit(edits: Edits, before: Rows, after: Rows): void {
   const pagesOf = (rows: Rows): string => rows.flatMap(([page]) => page || []).join();
-  edits.hasMovedPages ||= pagesOf(before) !== pagesOf(after);
-  const add = ([, table, text]: Rows[number], count: number): void => {
-    const row = edits.rows.get(text) ?? { table: String(table), count: 0 };
+  if (pagesOf(before) !== pagesOf(after))
+    edits.problem ??= 'only CREATE and DROP can add or remove a table or an index';
+  for (const [page, type, name, , sql] of before) {
+    const edited = page && type === 'table' ? after.find(([it]) => it === page)?.[4] : sql;
+    if (edited !== sql && !keepsLayout(String(sql), String(edited)))
+      edits.problem ??= `the columns or the primary key of ${String(name)} no longer match its rows`;
+  }
+  const add = (values: Rows[number], count: number): void => {
+    const text = JSON.stringify(values.map(String));
+    const row = edits.rows.get(text) ?? { table: String(values[3]), count: 0 };
     row.count += count;
     if (row.count === 0) edits.rows.delete(text);
     else edits.rows.set(text, row);
@@ -188,14 +149,14 @@ function recordEdit(edits: Edits, before: Rows, after: Rows): void {
 
 /** @throws DqliteError `SQL` if SQLite cannot read the schema or an edited table */
 async function findProblem(
-  { rows, hasMovedPages }: Edits,
+  { rows, problem }: Edits,
   connection: CheckedConnection,
 ): Promise<string | undefined> {
-  if (hasMovedPages) return 'only CREATE and DROP can add or remove a table or an index';
-  const edited = new Set([...rows.values()].map(({ table }) => table));
   const tables = await connection.run(
     "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0",
   );
+  if (problem !== undefined) return problem;
+  const edited = new Set([...rows.values()].map(({ table }) => table));
   for (const table of tables.map(([name]) => String(name)).filter((it) => edited.has(it))) {
     const [[result] = []] = await connection.run(`PRAGMA integrity_check(${quoteAlways(table)})`);
     if (result !== 'ok') return String(result);

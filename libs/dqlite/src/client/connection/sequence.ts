@@ -44,6 +44,8 @@ export interface Step {
   /** The number of rows that the steps with this index must have changed so far. */
   readonly expectAffected?: number | undefined;
   readonly expectRows?: Rows | undefined;
+  /** Whether the batch fails unless this INSERT adds a row, because a later statement reads the row's id. */
+  readonly mustAddRow?: boolean;
 }
 
 /** The result of one statement. `lastInsertId` is 0 if the statement returns rows. */
@@ -82,7 +84,7 @@ export function batchOf(
   if (asOneWrite && write && !statements.some(hasExpectation))
     return sequenceOf(write, statements.slice(1));
   let index = -1 - statements.filter(({ expectRows }) => expectRows).length;
-  const [first, ...others] = statements.map((entry): Step => {
+  const steps = statements.map((entry): Step => {
     const { expectAffected, expectRows } = entry;
     const parameters = copyParameters(entry.parameters);
     if (entry.isContinuation !== true) index += 1;
@@ -95,7 +97,30 @@ export function batchOf(
       throw atStatement(error, index);
     }
   });
+  const [first, ...others] = withRequiredRows(steps);
   return first && [first, ...others];
+}
+
+/** A statement that also calls changes() can tell by itself whether a row was added. So can the read that completes an INSERT. */
+function withRequiredRows(steps: Step[]): Step[] {
+  let insert = -1;
+  for (const [at, { statement, index }] of steps.entries()) {
+    const { readsLastWrite: reads } = statement;
+    const source = steps[insert];
+    const needsRow = reads.includes('last_insert_rowid') && !reads.includes('changes');
+    if (needsRow && source && source.index !== index)
+      steps[insert] = { ...source, mustAddRow: true };
+    if (statement.insert !== undefined) insert = at;
+  }
+  return steps;
+}
+
+/** Whether the result proves that the statement has added a row. A result with rows has no id. */
+export function hasAddedRow(
+  { insert, returning }: Statement,
+  { lastInsertId, rowsAffected }: ExecResult,
+): boolean {
+  return returning ? insert === 'plain' && rowsAffected > 0 : lastInsertId !== 0;
 }
 
 function hasExpectation({ expectAffected, expectRows }: SqlBatchStatement): boolean {
@@ -137,10 +162,10 @@ export class RowCounter {
   #actual = 0;
 
   /** Call it for each step in order. @returns the error if the step has missed its expectation */
-  check(
-    { index = 0, expectAffected: expected, expectRows }: Step,
-    { rowsAffected, rows }: ExecResult & { readonly rows: Rows },
-  ): DqliteError | undefined {
+  check(step: Step, result: ExecResult & { readonly rows: Rows }): DqliteError | undefined {
+    const { index = 0, expectAffected: expected, expectRows } = step;
+    const { rowsAffected, rows } = result;
+    if (step.mustAddRow && !hasAddedRow(step.statement, result)) return noRowAdded(index);
     if (expectRows && !sameRows(expectRows, rows)) return changedRows(index);
     const actual = rowsAffected + (index === this.#index ? this.#actual : 0);
     this.#index = index;
@@ -160,6 +185,15 @@ export function sameRows(first: Rows, second: Rows): boolean {
         row.every((value, column) => same(value, second[at]?.[column])),
     )
   );
+}
+
+function noRowAdded(index: number): DqliteError {
+  const error = new DqliteError('STATEMENT_REFUSED', {
+    statement: 'A statement with last_insert_rowid()',
+    reason:
+      'the INSERT before it has reported no new row, so the batch was rolled back. Select the id by a unique value instead',
+  });
+  return atStatement(error, index);
 }
 
 function changedRows(index: number): DqliteError {

@@ -17,25 +17,12 @@ import {
   textOf,
 } from './sql-tree.js';
 
-export interface DefinitionProbes {
-  readonly statements: readonly string[];
-  /** Whether SQLite resolves the names only when the object is used, so that its tables need not exist yet. */
-  readonly isResolvedLater: boolean;
-}
-
 const ROWID_NAMES = ['rowid', '_rowid_', 'oid'];
 
 /** @param action the words before the object's name, such as `CREATE UNIQUE INDEX` */
-export function definitionProbes(sql: string, action: string, name: string): DefinitionProbes {
+export function definitionProbes(sql: string, action: string, name: string): string[] {
   const nodes = parseSql(withoutOuterValues(sql));
-  const kind = /^(CREATE|ALTER) .*?(TABLE|INDEX|VIEW|TRIGGER)/.exec(action)?.slice(1).join(' ');
-  return {
-    statements: action.includes('VIRTUAL') ? [] : probesOf(nodes, kind, name),
-    isResolvedLater: kind === 'CREATE VIEW' || kind === 'CREATE TRIGGER',
-  };
-}
-
-function probesOf(nodes: Nodes, kind: string | undefined, name: string): string[] {
+  const kind = /^(CREATE|ALTER) (?:TEMP\w* |UNIQUE )?(\w+)/.exec(action)?.slice(1).join(' ');
   const query = textOf(following(nodes, 'AS'));
   switch (kind) {
     case 'CREATE VIEW':

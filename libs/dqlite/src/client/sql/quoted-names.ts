@@ -47,7 +47,8 @@ function mayBeString(tokens: readonly Token[], at: number): boolean {
   const isTable =
     isWord(previous, 'JOIN') || (isWord(previous, 'FROM') && !isWord(tokens[at - 2], 'DISTINCT'));
   // The message in RAISE(ABORT, "text") decides nothing, and older versions of SQLite never read it as a column.
-  return !isQualified && !isAlias && !isTable && !isWord(tokens[at - 4], 'RAISE');
+  const isMessage = isWord(tokens[at - 4], 'RAISE') && isPunctuation(tokens[at - 3], '(');
+  return !isQualified && !isAlias && !isTable && !isMessage;
 }
 
 /** The statement with its {@link ambiguousNames} in backticks. */

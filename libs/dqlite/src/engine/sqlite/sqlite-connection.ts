@@ -3,7 +3,8 @@
  * lock during writes.
  */
 import { LastWrite } from '../../client/connection/last-write.js';
-import { type CheckedConnection, SchemaChecks } from '../../client/connection/schema-checks.js';
+import type { CheckedConnection } from '../../client/connection/checked-connection.js';
+import { SchemaChecks } from '../../client/connection/schema-checks.js';
 import {
   batchOf,
   mainStatement,

@@ -93,6 +93,7 @@ export const REQUIRED_METHODS: readonly (readonly [
       'buildCreateColumnSql',
       'createIndexSql',
       'createTableSql',
+      'executeQueries',
       'hasColumn',
       'hasTable',
       'loadTables',

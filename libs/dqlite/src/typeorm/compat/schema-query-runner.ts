@@ -4,12 +4,11 @@ import type { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/Abstra
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { parseCreateTable, type ParsedConstraint } from '../../client/sql/create-table.js';
-import { foldName, quoteAlways } from '../../client/sql/sql-names.js';
+import { foldName } from '../../client/sql/sql-names.js';
 import { flatten, keyword, nameOf, textOf } from '../../client/sql/sql-tree.js';
 import type { SqlEngine, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { ENUM_TYPE, sqliteCollation } from '../dialects/types.js';
-import { rebuildRefusal, type StoredObject, TableRebuild } from './table-rebuild.js';
 
 /** The parts of `PooledDriver` that its query runners use. */
 export interface EngineDriver extends AbstractSqliteDriver {
@@ -103,59 +102,6 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
       [key.referencedTableName],
     );
     key.referencedColumnNames = parent.map(({ name }) => name);
-  }
-
-  /** Runs `work` so that a failure undoes its writes, inside or outside a transaction. */
-  abstract atomically<T>(work: () => Promise<T>): Promise<T>;
-
-  /** @throws DqliteError `STATEMENT_REFUSED` if the rebuild would lose rows or a part of the schema */
-  protected override async recreateTable(
-    after: Table,
-    before: Table,
-    migrateData?: boolean,
-  ): Promise<void> {
-    // In this mode, the stored schema does not reflect the earlier statements.
-    if (this.sqlMemoryMode) return super.recreateTable(after, before, migrateData);
-    const rebuild = async (): Promise<void> => {
-      await this.requireNoCascade(before.name);
-      const stored: StoredObject[] = await this.query(
-        'SELECT type, name, sql FROM sqlite_master WHERE tbl_name = ? COLLATE NOCASE AND sql NOTNULL',
-        [before.name],
-      );
-      const modelSql = {
-        table: this.createTableSql(before.clone(), true).query,
-        indexes: before.indices.map((index) => this.createIndexSql(before, index).query),
-      };
-      const corrections = new TableRebuild({ stored, before, after, modelSql });
-      const { length } = this.sqlInMemory.upQueries;
-      this.sqlMemoryMode = true;
-      await super.recreateTable(after, before, migrateData).finally(() => {
-        this.sqlMemoryMode = false;
-      });
-      const planned = this.sqlInMemory.upQueries.slice(length);
-      for (const query of corrections.correct(planned.map((it) => [it.query, it.parameters ?? []])))
-        await this.query(...query);
-    };
-    await this.atomically(rebuild).catch((error: unknown) => {
-      // TypeORM has already cached the new table.
-      this.loadedTables = [];
-      throw error;
-    });
-  }
-
-  /** While foreign keys are enforced, dropping the old table deletes its rows, with the actions of those keys. */
-  private async requireNoCascade(table: string): Promise<void> {
-    const [child]: { name: string }[] = await this.query(
-      `SELECT t.name FROM pragma_foreign_keys setting, sqlite_master t, pragma_foreign_key_list(t.name) k
-       WHERE setting.foreign_keys AND t.type = 'table' AND k."table" = ? COLLATE NOCASE
-         AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AND EXISTS (SELECT 1 FROM ${quoteAlways(table)})`,
-      [table],
-    );
-    if (child === undefined) return;
-    throw rebuildRefusal(
-      table,
-      `a foreign key would delete or change the rows of ${child.name}. Rebuild it in a migration, or call beforeMigration() before the transaction begins`,
-    );
   }
 
   /** @throws DqliteError `MISUSE` for an auto-increment column that is not the primary key */

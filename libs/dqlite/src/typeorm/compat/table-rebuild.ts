@@ -35,6 +35,8 @@ export interface StoredObject {
 export interface RebuildInput {
   /** The table with its indexes and triggers. */
   readonly stored: readonly StoredObject[];
+  /** The same, after SQLite has applied the {@link columnRenames}. */
+  readonly renamed: readonly StoredObject[];
   /** TypeORM's models of the table. */
   readonly before: Table;
   readonly after: Table;
@@ -45,34 +47,49 @@ export interface RebuildInput {
 /** TypeORM's statement that copies the rows, up to the start of each column list. */
 export const COPY = /^(INSERT INTO "(?:[^"]|"")+"\()(.*?\) SELECT )/s;
 
+export const NOT_WRITABLE = 'PRAGMA writable_schema = OFF';
+
 const USE_SQL = 'Change the table with ALTER TABLE in SQL, or generate the migration';
+
+/** Begins the name that a dropped column has for a moment, so that SQLite marks every use of it. */
+const DROPPED = 'microcluster_dropped_';
+
+/** The old and the new name of each column that the rebuild renames or drops. TypeORM renames them by position. */
+export function columnRenames(before: Table, after: Table): [from: string, to: string][] {
+  const remaining = new Set(after.columns.map(({ name }) => foldName(name)));
+  const isRename = before.columns.length === after.columns.length;
+  return before.columns.flatMap(({ name }, at) =>
+    remaining.has(foldName(name))
+      ? []
+      : [[name, (isRename && after.columns[at]?.name) || DROPPED + name]],
+  );
+}
+
+export function isDropped(name: string): boolean {
+  return name.startsWith(DROPPED);
+}
 
 export class TableRebuild {
   readonly #name: string;
-  readonly #storedSql: string;
   readonly #stored: ParsedTable;
-  /** The folded names of the columns that are dropped or renamed. */
-  readonly #removed: readonly string[];
-  /** TypeORM renames a column if the number of columns stays. */
-  readonly #dropsColumns: boolean;
+  readonly #renames: readonly (readonly [from: string, to: string])[];
   readonly #checks: readonly string[];
   readonly #objects: readonly StoredObject[];
 
   /** @throws DqliteError `STATEMENT_REFUSED` if the rebuild would lose a part of the stored schema */
   constructor(input: RebuildInput) {
-    const { stored, before, after } = input;
-    const remaining = new Set(after.columns.map(({ name }) => foldName(name)));
+    const { stored, renamed, before, after } = input;
     this.#name = before.name;
-    this.#storedSql = stored.find(({ type }) => type === 'table')?.sql ?? '';
-    this.#stored = parseCreateTable(this.#storedSql);
-    this.#removed = before.columns
-      .map(({ name }) => foldName(name))
-      .filter((it) => !remaining.has(it));
-    this.#dropsColumns = after.columns.length < before.columns.length;
-    this.#objects = stored.filter((it) => it.type === 'trigger' || this.#keepsIndex(it, input));
+    if (/^CREATE VIRTUAL/i.test(tableSql(stored)))
+      throw this.#refusal(`it is a virtual table. ${USE_SQL}`);
+    this.#stored = parseCreateTable(tableSql(stored));
+    this.#renames = columnRenames(before, after);
+    this.#objects = renamed.filter(
+      ({ type, name }) => type === 'trigger' || (type === 'index' && this.#keepsIndex(name, input)),
+    );
     for (const { type, name, sql } of this.#objects)
       this.#requireColumns(`the ${type} ${name}`, parseSql(sql));
-    this.#checks = this.#unknownChecks(parseCreateTable(input.modelSql.table));
+    this.#checks = this.#unknownChecks(input);
   }
 
   /** @param planned TypeORM's statements */
@@ -94,42 +111,44 @@ export class TableRebuild {
   }
 
   /** Whether the stored statement creates the index again, instead of TypeORM's. */
-  #keepsIndex(
-    { type, name, sql }: StoredObject,
-    { before, after, modelSql }: RebuildInput,
-  ): boolean {
-    if (type !== 'index') return false;
+  #keepsIndex(name: string, { stored, before, after, modelSql }: RebuildInput): boolean {
     const at = before.indices.findIndex((index) => index.name === name);
-    const stays = after.indices.some((index) => index.name === name);
-    if (at !== -1 && !stays && this.#dropsColumns) return false;
-    const isExact = comparable(parseSql(sql)) === comparable(parseSql(modelSql.indexes[at] ?? ''));
-    // TypeORM updates an index that it knows exactly when it renames a column or the table.
-    return !isExact || (stays && this.#removedIn(parseSql(sql)) === undefined);
+    if (at === -1 || after.indices.some((index) => index.name === name)) return true;
+    // TypeORM drops the indexes of a dropped column, and may give those of a renamed column or table another name.
+    if (after.columns.length < before.columns.length) return false;
+    const sql = stored.find((it) => it.type === 'index' && it.name === name)?.sql ?? '';
+    return comparable(parseSql(sql)) !== comparable(parseSql(modelSql.indexes[at] ?? ''));
   }
 
   /** @returns the checks that only the stored definition has */
-  #unknownChecks(model: ParsedTable): string[] {
-    if (/^CREATE VIRTUAL/i.test(this.#storedSql))
-      throw this.#refusal(`it is a virtual table. ${USE_SQL}`);
-    const columns = this.#stored.columns.map(({ name }) => foldName(name));
-    const missing = columns.find((it) => !model.columns.some(({ name }) => foldName(name) === it));
+  #unknownChecks({ renamed, after, modelSql }: RebuildInput): string[] {
+    const model = parseCreateTable(modelSql.table);
+    const missing = this.#stored.columns.find(
+      ({ name }) => !namesOf(model).includes(foldName(name)),
+    );
     if (missing !== undefined) {
       throw this.#refusal(
-        `it would lose the column ${missing}, which was added after TypeORM had read the table. Call getTable() first`,
+        `it would lose the column ${missing.name}, which the given Table lacks. Pass the table's name instead`,
       );
     }
-    const known = new Set(model.constraints.map(signature));
-    return this.#stored.constraints.flatMap((constraint) => {
-      if (known.has(signature(constraint))) return [];
+    // SQLite ignores a unique key that equals the primary key, so TypeORM never sees one.
+    const known = new Set(model.constraints.map(signature).flatMap((it) => [it, asUnique(it)]));
+    const current = parseCreateTable(tableSql(renamed));
+    return current.constraints.flatMap((constraint, at) => {
+      if (known.has(signature(this.#stored.constraints[at] ?? constraint))) return [];
       const text = textOf(constraint.nodes);
-      const names = flatten(constraint.nodes).filter(isName).map(nameOf);
-      const used = [...names, constraint.owner ?? '']
-        .map(foldName)
-        .filter((it) => columns.includes(it));
-      const isObsolete = used.length > 0 && used.every((it) => this.#removed.includes(it));
-      if (isObsolete && this.#dropsColumns) return [];
+      const names = [
+        ...flatten(constraint.nodes).filter(isName).map(nameOf),
+        constraint.owner ?? '',
+      ];
+      const used = names.filter((it) => namesOf(current).includes(foldName(it)));
+      if (used.length > 0 && used.every(isDropped)) return [];
       if (constraint.kind !== 'check') throw this.#refusal(`it would lose ${text}. ${USE_SQL}`);
-      this.#requireColumns(text, constraint.value);
+      // The members of an enum replace a list of values that was written by hand.
+      const [column, operator, , ...rest] = constraint.value;
+      const isList = is(operator, 'IN') && rest.length === 0;
+      if (isList && after.findColumnByName(nameOf(column))?.enum) return [];
+      this.#requireColumns('a check', constraint.value);
       return [text];
     });
   }
@@ -145,7 +164,15 @@ export class TableRebuild {
     return hasOnlyStrings ? asWritten([definition]) : [[definition, []]];
   }
 
-  #copy(sql: string, created: ParsedTable): BuiltQuery[] {
+  #copy(planned: string, created: ParsedTable): BuiltQuery[] {
+    const [start = ''] = COPY.exec(planned) ?? [];
+    const sql = this.#renames
+      .filter(([, to]) => !isDropped(to))
+      .reduce(
+        (text, [from, to]) =>
+          start + text.slice(start.length).replace(quoteAlways(from), () => quoteAlways(to)),
+        planned,
+      );
     // Copy the rowids, because a full-text index may refer to them.
     const hasRowids = !this.#stored.options.some(({ nodes }) => is(nodes[0], 'WITHOUT'));
     const copy =
@@ -161,16 +188,9 @@ export class TableRebuild {
   }
 
   #requireColumns(subject: string, nodes: Nodes): void {
-    const column = this.#removedIn(nodes);
-    if (column === undefined) return;
-    throw this.#refusal(
-      `${subject} uses the column ${column}. Drop it first, or use ALTER TABLE with RENAME COLUMN or DROP COLUMN in SQL`,
-    );
-  }
-
-  #removedIn(nodes: Nodes): string | undefined {
-    const names = flatten(nodes).filter(isName).map(nameOf);
-    return names.find((name) => this.#removed.includes(foldName(name)));
+    const column = flatten(nodes).map(nameOf).find(isDropped)?.slice(DROPPED.length);
+    if (column !== undefined)
+      throw this.#refusal(`${subject} uses the column ${column}. Drop or replace it first`);
   }
 
   #refusal(reason: string): DqliteError {
@@ -186,7 +206,7 @@ export function rebuildRefusal(table: string, reason: string): DqliteError {
 /** Creates stored definitions again, including any strings in double quotes (`schema-checks.ts`). */
 function asWritten(definitions: readonly string[]): BuiltQuery[] {
   const statements = definitions.some((sql) => sql.includes('"'))
-    ? ['PRAGMA writable_schema = ON', ...definitions, 'PRAGMA writable_schema = OFF']
+    ? ['PRAGMA writable_schema = ON', ...definitions, NOT_WRITABLE]
     : definitions;
   return statements.map((sql) => [sql, []]);
 }
@@ -222,6 +242,18 @@ function comparable(nodes: Nodes): string {
       return node.kind === 'string' ? node.text : foldName(node.text);
     })
     .join(' ');
+}
+
+function asUnique(key: string): string {
+  return key.replace(/^primary key(.*),\w+$/s, 'unique$1,false');
+}
+
+function tableSql(objects: readonly StoredObject[]): string {
+  return objects.find(({ type }) => type === 'table')?.sql ?? '';
+}
+
+function namesOf({ columns }: ParsedTable): string[] {
+  return columns.map(({ name }) => foldName(name));
 }
 
 function hasCounter({ constraints }: ParsedTable): boolean {
