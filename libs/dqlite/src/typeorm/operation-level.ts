@@ -74,8 +74,15 @@ export class OperationLevel extends TransactionLevel {
   }
 
   override read<T>(...call: Parameters<typeof this.run<T>>): Promise<T> {
-    const isDetached = this.opening === undefined && this.isOpen;
-    return isDetached ? this.parent.effective.read(...call) : this.run(...call);
+    // Wait for the end of a sibling, because its rows must not decide what this operation writes.
+    return this.host === this ? super.read(...call) : this.host.run(...call);
+  }
+
+  /** The level whose turn on the connection this one uses: an ancestor's, until its first write. */
+  private get host(): TransactionLevel {
+    if (this.opening !== undefined || !this.isOpen) return this;
+    const parent = this.parent.effective;
+    return parent instanceof OperationLevel ? parent.host : parent;
   }
 
   override async run<T>(
@@ -93,7 +100,7 @@ export class OperationLevel extends TransactionLevel {
   }
 
   private open(createDeadline: DeadlineFactory): Promise<void> {
-    return (this.opening ??= this.openNow(createDeadline));
+    return (this.opening ??= this.parent.effective.addOpeningChild(this.openNow(createDeadline)));
   }
 
   private async openNow(createDeadline: DeadlineFactory): Promise<void> {

@@ -59,6 +59,7 @@ export class TransactionLevel {
   private participants = 0;
   /** What operations wait for between their statements, such as the calls to subscribers. */
   private readonly pending = new Set<Promise<unknown>>();
+  private readonly openingChildren = new Set<Promise<unknown>>();
   /** The functions to call when the level ends. Defined from the end of its callback until then. */
   private endListeners: (() => void)[] | undefined;
   /** Requests in progress on the connection; shared by all levels. Each has its own deadline. */
@@ -199,7 +200,15 @@ export class TransactionLevel {
 
   /** Like {@link run}, for a statement that only reads. */
   read<T>(...call: Parameters<typeof this.run<T>>): Promise<T> {
-    return this.run(...call);
+    if (this.openingChildren.size === 0) return this.run(...call);
+    // Do not queue behind a child that is about to admit this read.
+    const retry = (): Promise<T> => this.levelOfRead.read(...call);
+    return Promise.race(this.openingChildren).then(retry, retry);
+  }
+
+  /** Registers a child that is waiting for the connection, and will then admit reads. */
+  addOpeningChild(opening: Promise<void>): Promise<void> {
+    return keepUntilSettled(this.openingChildren, opening);
   }
 
   /**

@@ -130,18 +130,19 @@ describe.each(ENGINES)('a failed operation in a transaction on $name', (engine) 
     expect(await stored()).toHaveLength(2);
   });
 
-  it('lets a subscriber wait for a read of the enclosing transaction', async () => {
-    const [hookRuns, count] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
-    db.subscribers.push({ afterInsert: () => (hookRuns.resolve(), count.promise) });
+  it('lets a subscriber wait for the reads of the enclosing transaction', async () => {
+    let counting: Promise<void> | undefined;
+    db.subscribers.push({ afterInsert: () => counting });
 
     await db.transaction(async (manager) => {
-      const saving = manager.save(Order, { name: 'a' });
-      await hookRuns.promise;
-      count.resolve(manager.count(Tag));
-      await saving;
+      // These reads start before, while and after the save() takes the connection.
+      counting = (async () => {
+        for (let read = 0; read < 10; read += 1) await manager.count(Tag);
+      })();
+      await manager.save(Order, { name: 'a' });
     });
 
-    expect(await count.promise).toBe(0);
+    expect(await stored()).toHaveLength(1);
   });
 
   it('commits a write that a subscriber has not awaited', async () => {
