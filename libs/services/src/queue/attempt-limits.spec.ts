@@ -112,6 +112,25 @@ describe('a restore', () => {
     expect(seen).toHaveLength(1);
   });
 
+  it('keeps the attempts that a job has used since the backup', async () => {
+    captureLog();
+    const { queue, seen, backUp, admin } = await start(() => Promise.reject(new Error('down')), {
+      attempts: 2,
+      backoffMs: 0,
+    });
+    await queue.pause('work');
+    const { id } = await queue.add('work');
+    const backup = await backUp();
+    await queue.resume('work');
+    await expect(queue.waitFor(id)).rejects.toThrow('down');
+
+    await admin().restore(backup);
+    await queue.resume('work');
+
+    await expect(queue.waitFor(id)).rejects.toThrow('may have run before a restore');
+    expect(seen).toHaveLength(2);
+  });
+
   it('repeats no job with one attempt that may have run since the backup', async () => {
     captureLog();
     const { queue, data, backUp, admin } = await start(undefined, { attempts: 1 });

@@ -79,6 +79,19 @@ it('begins the 30 days again when a retried job fails', async () => {
   expect(await expire()).toEqual({ work: 1 });
 });
 
+it('keeps only the last 10,000 canceled jobs, and deletes no failed job for them', async () => {
+  const { queue, sql, addFailed } = await startWithFailedJobs();
+  await addFailed('work', 0, 10_005);
+  await sql(`UPDATE cluster_jobs SET canceled = 1 WHERE number > 2`);
+  const { id } = await queue.add('work', undefined, { delayMs: DAY_MS });
+
+  await queue.cancel(id);
+
+  await expect
+    .poll(() => sql('SELECT count(canceled) AS canceled, count(*) AS jobs FROM cluster_jobs'))
+    .toEqual([{ canceled: 10_000, jobs: 10_002 }]);
+});
+
 it('searches without reading the jobs that it keeps', async () => {
   const { db, sql, addFailed, expire } = await startWithFailedJobs();
   const statements = vi.spyOn(db.logger, 'logQuery');

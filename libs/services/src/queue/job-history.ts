@@ -1,4 +1,4 @@
-/** Deletes the finished jobs beyond `keepCompleted` and `keepFailed`, except those that a member waits for. */
+/** Deletes the finished jobs beyond `keepCompleted`, `keepFailed` and the limit of canceled ones, except those that a member waits for. */
 import { ClusterState } from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
@@ -15,6 +15,8 @@ export const RETENTION_MS = 600_000;
 const PAUSE_MS_PER_JOB = 0.01;
 const MIN_PAUSE_MS = 100;
 const MAX_DELETED = 5_000;
+/** Applies without `keepFailed`. An application can cancel jobs at any rate, and none of them waits for a retry. */
+const KEEP_CANCELED = 10_000;
 
 const NOW = checkedNow('?1');
 
@@ -25,15 +27,22 @@ function oldest(condition: string): string {
       ORDER BY finish_order DESC, finished_at DESC, number DESC LIMIT -1 OFFSET ?4) CROSS JOIN cluster_jobs USING (number)`;
 }
 
-/** Bound jobs have a separate history, so that the index yields the others without a sort. */
-const PRUNE = `DELETE FROM cluster_jobs WHERE number IN (
-  SELECT number FROM (${oldest('name = ?3')} UNION ALL ${oldest(isBoundJobOf('?3'))})
+function prune(jobs: string): string {
+  return `DELETE FROM cluster_jobs WHERE number IN (SELECT number FROM (${jobs})
     WHERE NOT EXISTS (SELECT 1 FROM cluster_job_waiters WHERE job = id AND expires_at > ${NOW}) LIMIT ${MAX_DELETED})`;
+}
+
+/** Bound jobs have a separate history, so that the index yields the others without a sort. */
+const PRUNE = prune(`${oldest('name = ?3')} UNION ALL ${oldest(isBoundJobOf('?3'))}`);
+const PRUNE_CANCELED = prune(`SELECT number, id FROM cluster_jobs INDEXED BY cluster_jobs_canceled
+  WHERE state = ?2 AND canceled IS NOT NULL AND (name = ?3 OR ${isBoundJobOf('?3')})
+  ORDER BY number DESC LIMIT -1 OFFSET ?4`);
 
 interface Pass {
   readonly name: string;
   readonly state: 'completed' | 'failed';
   readonly keep: number;
+  readonly sql: string;
   readonly dueAt: number;
 }
 
@@ -56,12 +65,12 @@ export class JobHistory {
   pruneSoon(name: string, state: Pass['state']): void {
     const key = `${state} ${name}`;
     if (this.passes.has(key)) return;
-    const keep = state === 'completed' ? this.settings.keepCompleted : this.settings.keepFailed;
-    if (keep === undefined) return;
+    const limit = state === 'completed' ? this.settings.keepCompleted : this.settings.keepFailed;
+    const [keep, sql] = limit === undefined ? [KEEP_CANCELED, PRUNE_CANCELED] : [limit, PRUNE];
     const pauseMs = Math.max(MIN_PAUSE_MS, keep * PAUSE_MS_PER_JOB);
     // Any member's pass also deletes the jobs of the others.
     const dueAt = performance.now() + pauseMs + contentionDelayMs(this.cluster, pauseMs);
-    this.passes.set(key, { name, state, keep, dueAt });
+    this.passes.set(key, { name, state, keep, sql, dueAt });
     this.loop.wake();
   }
 
@@ -95,7 +104,7 @@ export class JobHistory {
     this.passes.delete(key);
     let isDone = false;
     try {
-      const { affected } = await this.database.execute(PRUNE, [
+      const { affected } = await this.database.execute(pass.sql, [
         this.database.earliest,
         pass.state,
         pass.name,
