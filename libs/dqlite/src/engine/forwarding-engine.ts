@@ -25,14 +25,14 @@ abstract class ForwardingExecutor<Inner extends SqlExecutor> implements SqlExecu
     parameters?: readonly SqlParameter[],
     options?: SqlCallOptions,
   ): Promise<SqlResult> {
-    return this.intercept([{ sql }], () => this.inner.run(sql, parameters, options));
+    return this.intercept([{ sql }], () => this.inner.run(sql, parameters, options), options);
   }
 
   batch(
     statements: readonly SqlBatchStatement[],
     options?: SqlBatchOptions,
   ): Promise<readonly SqlResult[]> {
-    return this.intercept(statements, () => this.inner.batch(statements, options));
+    return this.intercept(statements, () => this.inner.batch(statements, options), options);
   }
 
   stream(
@@ -44,7 +44,11 @@ abstract class ForwardingExecutor<Inner extends SqlExecutor> implements SqlExecu
   }
 
   /** Override it to treat `run()` and `batch()` alike. @param send passes the call on to `inner` */
-  protected intercept<T>(_statements: Statements, send: () => Promise<T>): Promise<T> {
+  protected intercept<T>(
+    _statements: Statements,
+    send: () => Promise<T>,
+    _options?: SqlCallOptions,
+  ): Promise<T> {
     return send();
   }
 }

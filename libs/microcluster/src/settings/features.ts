@@ -34,7 +34,8 @@ export interface FeatureOptions {
   readonly beforeMigrations?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
   /**
    * Runs in the transaction of a restore, before it drops any table. The function that it returns runs after the backup
-   * is loaded and migrated. Both use one connection, so a temporary table can carry rows from one to the other.
+   * is loaded and migrated. Both use one connection, so a temporary table can carry rows from one to the other. They also
+   * run around an import that replaces a feature's tables or skips its triggers.
    */
   readonly beforeRestore?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
   /**
@@ -43,6 +44,13 @@ export interface FeatureOptions {
    * @param tables the names of the imported tables
    */
   readonly afterImport?: (sql: SqlExecutor, tables: readonly string[]) => Promise<void>;
+  /**
+   * Protects the tables whose delete triggers the feature relies on, because `REPLACE` deletes rows without them. It runs
+   * before such a statement of the application or of an operator, but not in migrations.
+   *
+   * @returns every table that could need protection, each with the reason to refuse the statement now, or `undefined`
+   */
+  readonly replaceRefusals?: (sql: SqlExecutor) => Promise<ReadonlyMap<string, string | undefined>>;
   /**
    * Returns the problems that fail `microcluster migration check` and the dry run of an upgrade, by table. The
    * generator rejects a migration that causes one.
@@ -66,6 +74,7 @@ type FeatureHook =
   | 'beforeMigrations'
   | 'beforeRestore'
   | 'afterImport'
+  | 'replaceRefusals'
   | 'checkSchema'
   | 'migrationNotes';
 
@@ -103,6 +112,9 @@ const optionsSchema = z.strictObject({
     .optional(),
   beforeRestore: z.custom<Feature['beforeRestore']>(isFunction, 'must be a function').optional(),
   afterImport: z.custom<Feature['afterImport']>(isFunction, 'must be a function').optional(),
+  replaceRefusals: z
+    .custom<Feature['replaceRefusals']>(isFunction, 'must be a function')
+    .optional(),
   checkSchema: z.custom<Feature['checkSchema']>(isFunction, 'must be a function').optional(),
   migrationNotes: z.custom<Feature['migrationNotes']>(isFunction, 'must be a function').optional(),
 });

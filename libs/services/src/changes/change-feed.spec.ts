@@ -5,7 +5,15 @@ import { ClusterBus } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import { describe, expect, it, vi } from 'vitest';
 import { ChangeLog } from './change-log.js';
-import { currentCursor, Device, ids, insertDevices, start, watch } from './changes.fixture.js';
+import {
+  currentCursor,
+  Device,
+  ids,
+  insertDevices,
+  reconciling,
+  start,
+  watch,
+} from './changes.fixture.js';
 import { ChangeFeed, ClusterChangesModule } from './index.js';
 
 /** Starts a member with a watch that has had its first batch. */
@@ -37,7 +45,7 @@ describe('a watch', () => {
     for (const statement of [
       'INSERT OR IGNORE INTO devices (id) VALUES (1)',
       `UPDATE OR IGNORE devices SET status = 'a'`,
-      `REPLACE INTO devices (id, status) VALUES (1, 'b')`,
+      `UPDATE OR FAIL devices SET status = 'b'`,
       `INSERT INTO devices (id) VALUES (1) ON CONFLICT DO UPDATE SET status = 'c'`,
     ]) {
       await sql(statement);
@@ -190,6 +198,18 @@ describe('a reset', () => {
     await member.admin().importDatabase(file);
 
     expect(ids(await member.next())).toEqual(expected);
+  });
+
+  it('reconciles the rows that the import of a backup removes', async () => {
+    const { sql, seen, untilIdle, admin, backUp } = await reconciling();
+    const backup = await backUp();
+    await sql(insertDevices(1, 2));
+    await untilIdle();
+    seen.length = 0;
+
+    await admin().importDatabase(backup, { replace: true });
+
+    await expect.poll(() => seen.toSorted()).toEqual([1, 2]);
   });
 });
 

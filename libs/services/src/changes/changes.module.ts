@@ -10,8 +10,7 @@ import { ChangesOperations } from './changes.operations.js';
 import { afterImport, CleanupHolds, createHolds, HOLDS_TABLE } from './cleanup-holds.js';
 import { CleanupOperations } from './cleanup.operations.js';
 import { CHANGE_HANDLERS, EXTERNAL_KEYS, RECONCILERS } from './decorators.js';
-import { CONFLICTS_TABLE, createConflicts } from './eviction-triggers.js';
-import { EvictionUpkeep } from './eviction-upkeep.js';
+import { replaceRefusals } from './evictions.js';
 import { HandlerWaiter } from './handler-waiter.js';
 import { createReleases, MemberReleases, RELEASES_TABLE } from './member-releases.js';
 import { OrphanedKeys } from './orphaned-keys.js';
@@ -27,6 +26,9 @@ import { checkSchema } from './watch-problems.js';
 import { beforeMigrations } from './watch-table.js';
 import { WatchedTables } from './watched-tables.js';
 
+/** Does nothing itself. As a pending migration, it makes `beforeMigrations` derive the triggers for evictions. */
+async function logEvictions(): Promise<void> {}
+
 export const CHANGES_FEATURE: FeatureOptions = {
   name: 'changes',
   migrations: [
@@ -34,14 +36,15 @@ export const CHANGES_FEATURE: FeatureOptions = {
     createReconcilers,
     expand(createReleases),
     expand(createHolds),
-    expand(createConflicts),
+    expand(logEvictions),
   ],
   // Exclude these tables, because a restore begins a new epoch, in which no earlier position is valid.
-  excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE, CONFLICTS_TABLE],
+  excludeFromBackup: [LOG, RECONCILERS_TABLE, RELEASES_TABLE],
   exemptFromMemoryLimit: [RECONCILERS_TABLE, RELEASES_TABLE, HOLDS_TABLE],
   beforeMigrations,
   beforeRestore,
   afterImport,
+  replaceRefusals,
   checkSchema,
   migrationNotes,
 };
@@ -55,7 +58,6 @@ const TOKENS = [RECONCILERS.token, CHANGE_HANDLERS.token, EXTERNAL_KEYS.token];
   providers: [
     ...TOKENS.map((provide) => ({ provide, useValue: true })),
     WatchedTables,
-    EvictionUpkeep,
     ChangeLog,
     ChangeNotices,
     ChangeFeed,

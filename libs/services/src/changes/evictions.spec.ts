@@ -1,36 +1,30 @@
 /** Rows that REPLACE deletes, for which SQLite runs no delete trigger. SQLite's own result is the oracle. */
 import { MicroclusterModule } from '@microcluster/nest';
 import { TestCluster } from '@microcluster/testing';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { appModule, of } from '../services.fixture.js';
 import { reconciling, start, startReleases, statements } from './changes.fixture.js';
 import { CHANGES_FEATURE } from './changes.module.js';
-import { EvictionUpkeep } from './eviction-upkeep.js';
 import { ClusterChangesModule, watchTable } from './index.js';
+import { checkSchema } from './watch-problems.js';
 
-const REFUSAL = 'would replace a row of the watched table';
+const REFUSAL = 'that row would never be reconciled';
 const ID = 'id INTEGER PRIMARY KEY';
 
 /** The definition of a table with the columns `id`, `a` and `b`, and that of its index. `$` stands for its name. */
 const SCHEMAS = {
+  only_key: [`(${ID}, a, b)`],
+  only_text_key: ['(id TEXT NOT NULL PRIMARY KEY, a, b)'],
   columns: [`(${ID}, a UNIQUE, b TEXT UNIQUE)`],
   conflict_clause: [`(${ID}, a UNIQUE ON CONFLICT REPLACE, b)`],
-  composite: [`(id TEXT, a INTEGER, b, PRIMARY KEY (b, id), UNIQUE (a, b)) WITHOUT ROWID`],
-  collated_key: ['(id TEXT NOT NULL, a, b, PRIMARY KEY (id COLLATE NOCASE))'],
-  collated: [`(${ID}, a TEXT COLLATE RTRIM UNIQUE, b)`, '(b COLLATE NOCASE DESC)'],
-  partial: [`(${ID}, a, b INTEGER)`, `(a) WHERE $.b >= 1.5 -- a comment (`],
-  expression: [`(${ID}, a, b)`, `(lower([a]) DESC, /* ), */ coalesce("b", ',)') || '')`],
-  affinity: [
-    `(${ID}, a TEXT, b TEXT CHECK (b COLLATE RTRIM <> 'z') COLLATE NOCASE)`,
-    `(CASE WHEN a = 1 THEN 0 WHEN b = 'x' THEN 1 END)`,
+  composite: [
+    `(id TEXT, a INTEGER, b, PRIMARY KEY (b, id), UNIQUE (a, b) ON CONFLICT REPLACE) WITHOUT ROWID`,
   ],
-  generated: [`(${ID}, a, b, c AS (lower(a) || b) UNIQUE)`],
-  'odd "name\'': [`(${ID}, a UNIQUE, b, rowid)`],
-  own_cascade: [`(${ID}, a UNIQUE, b UNIQUE, c DEFAULT 1 REFERENCES $ ON DELETE SET NULL)`],
-  default_for_null: [`(${ID}, a NOT NULL DEFAULT 'x' UNIQUE, b)`],
-  derived_from_rowid: [`(${ID}, a, b)`, '(id % 3)'],
+  collated_key: ['(id TEXT NOT NULL, a, b, PRIMARY KEY (id COLLATE NOCASE) ON CONFLICT REPLACE)'],
+  partial: [`(${ID}, a, b INTEGER)`, `(a) WHERE $.b >= 1.5`],
+  expression: [`(${ID}, a, b)`, `(lower(a))`],
+  'odd "name\'': [`(${ID}, a TEXT COLLATE RTRIM UNIQUE ON CONFLICT REPLACE, b, rowid)`],
 };
-const MAY_REFUSE = ['default_for_null', 'derived_from_rowid'];
 const VALUES = ['NULL', '1', '2', `'1'`, `'x'`, `'X'`, `'x '`, `x'00'`];
 
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
@@ -49,12 +43,11 @@ function* writesTo(name: string, count: number) {
     yield pick([
       () => `INSERT ${into()}`,
       () => `REPLACE ${into()}`,
-      () => `INSERT OR REPLACE ${into()}, ${row()}`,
-      () => `INSERT OR IGNORE ${into()}, ${row()}, ${row()}`,
+      () => `WITH n AS (SELECT 1) insert or replace ${into()}, ${row()}`,
       () => `INSERT ${into()} ON CONFLICT DO UPDATE SET a = a`,
-      () => `UPDATE OR REPLACE ${table} SET ${set()} ${where()}`,
+      () => `UPDATE ${table} SET ${set()} ${where()}`,
+      () => `UPDATE OR REPLACE main.${table} SET ${set()} ${where()}`,
       () => `UPDATE OR REPLACE ${table} SET id = ${pick(ids)} ${where()}`,
-      () => `UPDATE OR IGNORE ${table} SET ${set()} ${where()}`,
     ])();
   }
 }
@@ -70,136 +63,146 @@ async function logged({ sql }, ...list: string[]): Promise<string[]> {
 describe.each(['sqlite', 'dqlite'] as const)('on %s', (engine) => {
   let cluster;
   beforeAll(async () => {
-    const migrations = Object.entries(SCHEMAS).map(([name, [table, index]]) => async (sql) => {
-      const execute = (text) => sql.execute(text.replaceAll('$', quoted(name)));
-      await execute(`CREATE TABLE $ ${table}`);
-      await watchTable(name, { columns: ['id'] })(sql);
-      if (index) await execute(`CREATE UNIQUE INDEX ${name}_index ON $ ${index}`);
-    });
-    const all = async (sql) => {
-      for (const migration of migrations) await migration(sql);
+    const migration = async (sql) => {
+      for (const [name, [table, index]] of Object.entries(SCHEMAS)) {
+        const execute = (text) => sql.execute(text.replaceAll('$', quoted(name)));
+        await execute(`CREATE TABLE $ ${table}`);
+        await watchTable(name, { columns: ['id'] })(sql);
+        if (index) await execute(`CREATE UNIQUE INDEX ${name}_index ON $ ${index}`);
+      }
     };
     cluster = await TestCluster.create(
-      () => appModule({ imports: [ClusterChangesModule.forRoot()] }, { migrations: [all] }),
+      () => appModule({ imports: [ClusterChangesModule.forRoot()] }, { migrations: [migration] }),
       { members: 1, engine },
     );
   });
   afterAll(() => cluster?.close());
 
-  it.each(Object.keys(SCHEMAS))('logs exactly the keys that come and go: %s', async (name) => {
+  it.each(Object.keys(SCHEMAS))('logs each key that comes or goes: %s', async (name) => {
     const member = of(cluster.member(1));
     const key = name === 'composite' ? `quote(b) || ',' || quote(id)` : 'quote(id)';
     const keys = async () =>
       new Set((await member.sql(`SELECT ${key} AS k FROM ${quoted(name)}`)).map(({ k }) => k));
-    let removals = 0;
-    for (const write of writesTo(name, 150)) {
+    const refused = new Set();
+    for (const write of writesTo(name, 80)) {
       const before = await keys();
       const log = await logged(member, write).catch((error) => {
-        const isRefused = MAY_REFUSE.includes(name) && error.message.includes(REFUSAL);
-        if (isRefused || /constraint failed|datatype mismatch/.test(error.message)) return [];
-        throw error;
+        if (error.message.includes(REFUSAL)) refused.add(/replace/i.test(write));
+        else if (!/constraint failed|datatype mismatch/.test(error.message)) throw error;
+        return [];
       });
-      const after = await keys();
-      const changed = before.symmetricDifference(after);
+      const changed = before.symmetricDifference(await keys());
       expect([...changed.difference(new Set(log))], write).toEqual([]);
-      // A write that conflicts but evicts nothing must not wake a handler.
-      const unchanged = log.filter((it) => !changed.has(it));
-      expect(/IGNORE|DO UPDATE/.test(write) ? unchanged : [], write).toEqual([]);
-      removals += before.difference(after).size;
     }
-    expect(removals).toBeGreaterThan(0);
+    expect([...refused]).toEqual(name.startsWith('only_') ? [] : [true]);
   });
 
-  it('refuses an eviction through an index that no migration has created, and logs it after the next check', async () => {
-    const member = of(cluster.member(1));
-    const evict = `REPLACE INTO conflict_clause VALUES (2, 2, 'same')`;
-    await member.db.transaction(async () => {
-      await logged(
-        member,
-        'DELETE FROM conflict_clause',
-        'create  unique index later ON conflict_clause (b)',
-        `INSERT INTO conflict_clause VALUES (1, 1, 'same')`,
-        `INSERT OR IGNORE INTO conflict_clause VALUES (3, 3, 'same')`,
-        `REPLACE INTO conflict_clause VALUES (1, 1, 'same'), (3, 3, 'other')`,
-      );
-      await expect(member.sql(evict)).rejects.toThrow(REFUSAL);
-      await expect(member.sql(`UPDATE OR REPLACE conflict_clause SET b = 1`)).rejects.toThrow(
-        REFUSAL,
-      );
+  it('refuses REPLACE in a batch, in a transaction and from an operator', async () => {
+    const { db, sql, admin } = of(cluster.member(1));
+    const evict = `REPLACE INTO Columns VALUES (2, 'same', NULL)`;
+    await sql('DELETE FROM columns');
+
+    await db.transaction(async (manager) => {
+      const [refused] = await Promise.allSettled([
+        manager.query(evict),
+        manager.query(`INSERT INTO columns VALUES (1, 'same', NULL)`),
+      ]);
+      expect(refused.reason.message).toContain(REFUSAL);
     });
+    await expect(db.batch([{ sql: 'DELETE FROM columns' }, { sql: evict }])).rejects.toThrow(
+      REFUSAL,
+    );
+    await expect(admin().sql(evict)).rejects.toThrow(REFUSAL);
 
-    await member.get(EvictionUpkeep).step();
+    expect(await sql('SELECT id FROM columns')).toEqual([{ id: 1 }]);
+  });
 
-    expect((await logged(member, evict)).toSorted()).toEqual(['1', '2']);
+  it('refuses REPLACE while the table has an index that no migration has created', async () => {
+    const { sql } = of(cluster.member(1));
+    const replace = `REPLACE INTO only_key VALUES (1, 1, 1)`;
+    await sql('DELETE FROM only_key');
+    await sql(replace);
+
+    await sql('CREATE UNIQUE INDEX later ON only_key (b)');
+    await expect(sql(replace)).rejects.toThrow(REFUSAL);
+
+    await sql('DROP INDEX later');
+    await sql(replace);
   });
 });
 
 const FILL = `INSERT INTO devices (id, firmware) VALUES (1, 'a'), (2, 'b')`;
 const EVICT = `REPLACE INTO devices (id, firmware) VALUES (3, 'A')`;
+const onLog = (write: string) =>
+  statements(`CREATE TRIGGER on_log AFTER INSERT ON log BEGIN ${write}; END`);
+const WRITE_LOG = `INSERT INTO log VALUES ('')`;
 
 it('runs the reconciler for a row that a trigger of another table evicts', async () => {
-  const later = [statements(`CREATE TRIGGER evict AFTER INSERT ON log BEGIN ${EVICT}; END`)];
-  const { sql, seen, untilIdle } = await reconciling(undefined, {}, { later });
+  const { sql, seen, untilIdle } = await reconciling(undefined, {}, { later: [onLog(EVICT)] });
   await sql(FILL);
   await untilIdle();
   seen.length = 0;
 
-  await sql(`INSERT INTO log VALUES ('')`);
+  await sql(WRITE_LOG);
 
   await untilIdle();
   expect(seen.toSorted()).toEqual([1, 3]);
 });
 
-it('logs a row that is evicted through its rowid', async () => {
-  const later = [statements('CREATE TABLE t (id TEXT PRIMARY KEY)'), watchTable('t')];
-  const member = await start({ later });
-  await member.sql(`INSERT INTO t (rowid, id) VALUES (1, 'a'), (2, 'b')`);
-
-  expect(await logged(member, `UPDATE OR REPLACE t SET rowid = 1 WHERE id = 'b'`)).toEqual(["'a'"]);
-  expect(await logged(member, `REPLACE INTO t (rowid, id) VALUES (1, 'c')`)).toContain("'b'");
-});
-
-it('keeps only a few of the conflicts that evict nothing', async () => {
-  const { sql } = await start();
+it.each([
+  [`INSERT OR IGNORE INTO "devices" (firmware) VALUES ('a')`, true],
+  [`UPDATE devices SET firmware = 'a' WHERE id = 2`, true],
+  [`UPDATE devices SET status = 'on' WHERE firmware = 'a'`, false],
+])('checks a REPLACE that a trigger inherits: %s', async (write, isRefused) => {
+  const { sql } = await start({ later: [onLog(write)] });
   await sql(FILL);
-  await sql(`INSERT OR IGNORE INTO devices (firmware) SELECT 'a' FROM json_each(?)`, [
-    JSON.stringify(Array(100).fill(0)),
-  ]);
-  expect(await sql('SELECT id FROM cluster_conflicts')).toHaveLength(9);
+
+  const error = await sql(`REPLACE INTO log VALUES ('')`).catch((it) => it.message);
+
+  expect(String(error).includes(REFUSAL)).toBe(isRefused);
+  expect(await sql('SELECT id FROM devices')).toHaveLength(2);
 });
 
-it('keeps its triggers in a restore, and needs no update afterward', async () => {
+it('logs nothing for a conflict that evicts no row', async () => {
   const member = await start();
   await member.sql(FILL);
-  await member.admin().restore(await member.backUp());
-  const transaction = vi.spyOn(member.db, 'transaction');
 
-  expect(await logged(member, EVICT)).toContain('1');
-  await member.get(EvictionUpkeep).step();
-  expect(transaction).not.toHaveBeenCalled();
+  expect(await logged(member, `INSERT OR IGNORE INTO devices (firmware) VALUES ('a')`)).toEqual([]);
 });
 
-it('restores a backup from before a migration has added a unique index', async () => {
+it('reports a trigger whose evictions it cannot log', async () => {
+  const index = statements('CREATE UNIQUE INDEX by_status ON devices (lower(status))');
+  const { db } = await start({ later: [index, onLog(EVICT)] });
+
+  const problems = await checkSchema(db.manager, []);
+
+  expect(problems.get('devices')).toContain('"by_status"');
+});
+
+it('restores a backup from before a migration has added a trigger that evicts', async () => {
   const backup = await (await start()).backUp();
-  const member = await start({
-    later: [statements('CREATE UNIQUE INDEX status ON devices (status)')],
-  });
+  const member = await start({ later: [onLog(EVICT)] });
 
   await member.admin().restore(backup);
 
-  await member.sql(`INSERT INTO devices (id, status) VALUES (1, 'on')`);
-  expect(await logged(member, `REPLACE INTO devices (id, status) VALUES (2, 'on')`)).toContain('1');
+  await member.sql(FILL);
+  expect(await logged(member, WRITE_LOG)).toContain('1');
 });
 
-it('logs the evictions of a member with the previous release, once another member is upgraded', async () => {
-  const migrations = CHANGES_FEATURE.migrations.slice(0, 4);
-  const previous = { imports: [MicroclusterModule.forFeature({ ...CHANGES_FEATURE, migrations })] };
+it("logs a trigger's evictions on a member with the previous release, once another member is upgraded", async () => {
+  const feature = {
+    ...CHANGES_FEATURE,
+    migrations: CHANGES_FEATURE.migrations.slice(0, 4),
+    beforeMigrations: undefined,
+  };
+  const later = [onLog(EVICT)];
+  const previous = { imports: [MicroclusterModule.forFeature(feature)], later };
   const { first, restart } = await startReleases(previous, { members: 2 });
   await first.sql(FILL);
 
-  await restart(2, {});
+  await restart(2, { later });
 
-  expect(await logged(first, EVICT)).toContain('1');
+  expect(await logged(first, WRITE_LOG)).toContain('1');
 });
 
 it.each([

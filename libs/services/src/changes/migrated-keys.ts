@@ -1,10 +1,8 @@
 /** Logs the keys that migrations remove without a trigger: through REPLACE, or in a rebuild that leaves rows out. */
 import type { SqlExecutor } from '@microcluster/nest';
-import { hasKey } from './eviction-triggers.js';
 import { MAX_KEYS } from './restored-keys.js';
 import { foldName, keySql, quoteName } from './row-keys.js';
 import { LOG, type StoredTable } from './triggers.js';
-import { readUniqueKeys } from './unique-keys.js';
 
 /**
  * Copies the table's keys.
@@ -23,13 +21,10 @@ export async function rememberKeys(
   const [head] = await sql.query(`SELECT coalesce(max(revision), 0) AS revision FROM ${LOG}`);
   return async (table) => {
     if (table !== undefined && hasSameKey(old, table)) {
-      const { primary } = await readUniqueKeys(sql.query.bind(sql), table);
-      const values = columns.map((column) => `copied.${column}`);
-      const isExact = primary.parts.map((it, at) => `t.${it.sql} IS ${values[at]} COLLATE BINARY`);
+      const remaining = `SELECT ${table.key.map(quoteName).join(', ')} FROM ${quoteName(table.name)}`;
       await sql.execute(
         `INSERT INTO ${LOG} (source, row_key)
-          SELECT ?1, ${keySql('copied', old.key)} FROM ${copy} AS copied
-            WHERE NOT EXISTS (SELECT 1 FROM ${quoteName(table.name)} AS t WHERE ${hasKey(primary, values)} AND ${isExact.join(' AND ')})
+          SELECT ?1, ${keySql('removed', old.key)} FROM (SELECT * FROM ${copy} EXCEPT ${remaining}) AS removed
           EXCEPT SELECT source, row_key FROM ${LOG} WHERE revision > ?2 LIMIT ${MAX_KEYS}`,
         [foldName(table.name), Number(head?.['revision'])],
       );

@@ -3,6 +3,7 @@ import type { Type } from '@nestjs/common';
 import type { DataSource, EntityManager, EntityMetadata } from 'typeorm';
 import { ServiceError } from '../common/service-error.js';
 import { CHANGE_HANDLERS, RECONCILERS, type Entity } from './decorators.js';
+import { evictionProblem } from './evictions.js';
 import { foldName, quoteName } from './row-keys.js';
 import { describeNewWatch } from './suggested-watch.js';
 import {
@@ -75,7 +76,13 @@ export async function checkSchema(
     manager.query.bind(manager),
     uses.map(({ entity }) => entity.tableName),
   );
-  return new Map([...findProblems(tables, uses)].map(([name, it]) => [name, describeProblem(it)]));
+  const problems = new Map<string, string>();
+  for (const [name, table] of tables) {
+    const problem = await evictionProblem(manager.query.bind(manager), table);
+    if (problem !== undefined) problems.set(name, problem);
+  }
+  for (const [name, it] of findProblems(tables, uses)) problems.set(name, describeProblem(it));
+  return problems;
 }
 
 function problemOf(table: StoredTable | undefined, use: Use | undefined): WatchProblem | undefined {

@@ -4,7 +4,7 @@ import { ConfigurationError, type SchemaUpdate, type SqlExecutor } from '@microc
 import { z } from 'zod';
 import { nameSchema, parse } from '../common/validation.js';
 import { holdNewTables } from './cleanup-holds.js';
-import { CONFLICTS_TABLE, planRemoval, planUpdate } from './eviction-triggers.js';
+import { createEvictionTriggers, dropEvictionTriggers } from './evictions.js';
 import { rememberKeys } from './migrated-keys.js';
 import { discardKeys } from './reconciler-jobs.js';
 import { foldName, quoteName } from './row-keys.js';
@@ -75,17 +75,16 @@ export function describeCall(table: string, columns?: readonly string[]): string
 }
 
 /**
- * A table that is watched without `columns` has a condition that names all its columns, and every watched table has
+ * A table that is watched without `columns` has a condition that names all its columns, and a watched table may have
  * triggers that name its unique keys. Migrations see neither, so they can change columns and indexes. See DESIGN.md.
  */
 export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<void>> {
-  const query = sql.query.bind(sql);
-  const read = () => readTables(query);
+  const read = () => readTables(sql.query.bind(sql));
   const before = await read();
   const hold = await holdNewTables(sql);
   const watched = new Set<string>();
   newlyWatched.set(sql, watched);
-  for (const statement of await planRemoval(query)) await sql.execute(statement);
+  await dropEvictionTriggers(sql);
   const logRemovedKeys = new Map<string, Awaited<ReturnType<typeof rememberKeys>>>();
   for (const [source, table] of before) {
     if (table.key.length > 0) logRemovedKeys.set(source, await rememberKeys(sql, table));
@@ -101,6 +100,7 @@ export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<
       if (faultyTriggers(table).length > 0) continue;
       if (watchedColumns(table) === undefined)
         await replaceTrigger(sql, triggerName(source, 'update'), allColumnsTrigger(table));
+      await createEvictionTriggers(sql, table);
       const old = before.get(source);
       const isContinuous = old?.id === table.id && faultyTriggers(old).length === 0;
       // Without a rebuild, the text differs only because a key column has a new name.
@@ -110,9 +110,6 @@ export async function beforeMigrations(sql: SqlExecutor): Promise<() => Promise<
         await sql.execute(`INSERT INTO ${LOG} (source, row_key) VALUES (?, NULL)`, [source]);
     }
     for (const [source, log] of logRemovedKeys) await log(after.get(source));
-    // A member can stop at an earlier version of the feature, while it waits for the others.
-    if (!(await readTables(query, [CONFLICTS_TABLE])).has(CONFLICTS_TABLE)) return;
-    for (const statement of await planUpdate(query)) await sql.execute(statement);
   };
 }
 

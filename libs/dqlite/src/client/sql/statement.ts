@@ -58,6 +58,8 @@ export interface Statement {
   readonly readsLastWrite: readonly LastWriteFunction[];
   /** Undefined unless it is an INSERT or a REPLACE. */
   readonly insert: InsertKind | undefined;
+  /** Whether it has the conflict policy REPLACE, which also applies to the writes of its triggers. */
+  readonly replaces: boolean;
   /** The number of parameters that it expects. */
   readonly parameterCount: number;
   readonly beginMode?: 'deferred' | 'immediate' | 'exclusive';
@@ -154,7 +156,7 @@ export function classifyAll(sql: string): readonly Statement[] {
 function describe({ sql, tokens }: StatementText): Statement {
   const unsafe = findUnsafe(tokens);
   if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
-  const { verb, target } = statementHead({ sql, tokens });
+  const { verb, action = '', target } = statementHead({ sql, tokens });
   const followsSchema = tokens.some((_, i) => isStar(tokens, i));
   const usesRows = READ_VERBS.has(verb) || WRITE_VERBS.has(verb);
   const numbered = withSqliteNumbering(sql);
@@ -176,6 +178,7 @@ function describe({ sql, tokens }: StatementText): Statement {
     editsSchema: WRITE_VERBS.has(verb) && SCHEMA_TABLE.test(target?.name ?? ''),
     readsLastWrite: usesRows && verb !== 'EXPLAIN' ? lastWriteFunctions(tokens) : [],
     insert: insertKind(verb, tokens),
+    replaces: action.includes('REPLACE'),
     parameterCount: findPlaceholders(tokens).reduce(
       (most, { index }) => Math.max(most, index + 1),
       0,

@@ -12,6 +12,7 @@ import type {
   OpenPlan,
 } from '../../database/engine/database-runtime.js';
 import type { EngineSlot } from '../../database/engine/engine-slot.js';
+import { ReplaceGuard } from '../../database/engine/replace-guard.js';
 import { openRuntime } from '../../database/engine/open-runtime.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -81,6 +82,11 @@ export class MemberRuntime {
    */
   get observedSql(): SqlEngine {
     return this.deps.slot.withPriority();
+  }
+
+  /** Like {@link observedSql}, for SQL that an operator has written. */
+  get operatorSql(): SqlEngine {
+    return this.deps.slot.forOperators();
   }
 
   /** Calls `listener` when the database has started, before it is ready. */
@@ -162,7 +168,7 @@ export class MemberRuntime {
     if (!isDeepStrictEqual(trust, this.tunnelTrust()))
       await database.updateTrust(this.tunnelTrust());
     await database.ready(signal);
-    this.deps.slot.set(database.sql);
+    this.deps.slot.set(database.sql, new ReplaceGuard(this.deps.features.all));
     // The previous leader may be down, so the first statement gets the whole ready timeout.
     const callOptions = { signal, deadlineMs: this.deps.args.timeouts.ready };
     await this.deps.dataSource.withOptions(callOptions, () => this.deps.dataSource.initialize());

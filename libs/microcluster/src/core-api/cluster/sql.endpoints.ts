@@ -102,7 +102,7 @@ export class SqlEndpoints {
     const writes = readOnly ? undefined : summarizeWrites(text);
     audit(writes === undefined ? false : { detail: writes });
     rejectClusterTableChanges(text);
-    const sql = this.runtime.observedSql;
+    const sql = this.runtime.operatorSql;
     const options = {
       transaction: query.get('transaction') === '1',
       readOnly,

@@ -73,7 +73,7 @@ export class ImportEndpoints {
     const transaction = request.query.get('transaction') === '1';
     const limits = await sqlLimits();
     return this.withUpload(request, [{ suffix: '', bytes: Infinity }], (file, run) =>
-      importSql(this.runtime.observedSql, file, { ...run, transaction, limits }),
+      importSql(this.runtime.operatorSql, file, { ...run, transaction, limits }),
     );
   }
 

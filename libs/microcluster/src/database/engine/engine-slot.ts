@@ -2,26 +2,32 @@
 import type { SqlEngine } from '@microcluster/dqlite';
 import { observeEngine, type TransactionObserver } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { ReplaceGuard } from './replace-guard.js';
 import { withPriority } from './priority-engine.js';
 
 /** Empty until the daemon is initialized. A data source reads the slot in each `initialize()`. */
 export class EngineSlot {
-  private engines: { readonly ordinary: SqlEngine; readonly priority: SqlEngine } | undefined;
+  private engines: Readonly<Record<'ordinary' | 'priority' | 'operator', SqlEngine>> | undefined;
   private readonly observers = new Set<TransactionObserver>();
 
   /** The engine for the application. @throws MicroclusterError `NOT_INITIALISED` while the slot is empty */
   readonly current = (): SqlEngine => this.filled().ordinary;
 
-  /** Like {@link current}, for the framework and for operators' commands. */
+  /** Like {@link current}, for the framework and for migrations. */
   readonly withPriority = (): SqlEngine => this.filled().priority;
 
-  set(engine: SqlEngine | undefined): void {
-    const ordinary =
+  /** Like {@link withPriority}, for operators' commands. Their SQL is checked as the application's is. */
+  readonly forOperators = (): SqlEngine => this.filled().operator;
+
+  set(engine: SqlEngine | undefined, guard?: ReplaceGuard): void {
+    const observed =
       engine &&
       observeEngine(engine, (transaction) => {
         for (const observer of this.observers) observer(transaction);
       });
-    this.engines = ordinary && { ordinary, priority: withPriority(ordinary) };
+    const ordinary = observed && (guard?.wrap(observed) ?? observed);
+    this.engines = observed &&
+      ordinary && { ordinary, priority: withPriority(observed), operator: withPriority(ordinary) };
   }
 
   /** Reports the transactions of every engine to `observer`. @returns a function that ends this */

@@ -1,5 +1,4 @@
 /** Replaces the application's tables with those in a backup, in one transaction. */
-import { inCopiedContext } from '@microcluster/dqlite/internal/root-context';
 import type { SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/tables/cluster-tables.js';
@@ -32,6 +31,7 @@ import type { Feature } from '../../settings/features.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
+import { beforeRestore } from './restore-hooks.js';
 import {
   copiedRows,
   inspectBackup,
@@ -84,10 +84,7 @@ export async function restoreBackup(
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const executor = executorOn(connection, options);
     const plan = await planRestore(connection, backup, versions, options);
-    const afterward: (() => Promise<void>)[] = [];
-    for (const { beforeRestore } of declared) {
-      if (beforeRestore) afterward.unshift(await inCopiedContext(() => beforeRestore(executor)));
-    }
+    const finishRestore = await beforeRestore(declared, executor);
     const migrateFrom = async (version: number): Promise<void> => {
       await setApplicationVersion(executor, version);
       await update(engineInTransaction(sql, connection), plan.targets);
@@ -114,7 +111,7 @@ export async function restoreBackup(
     await migrateFrom(header.schema.external);
     await requireMigratedTables(connection, plan.current, () => migrateFrom(0), source, options);
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
-    for (const hook of afterward) await inCopiedContext(hook);
+    await finishRestore();
     await requireIntegrity(connection, options);
     await onRead?.();
     return { ...written, header, droppedTables: plan.droppedTables, orphanedRows };

@@ -18,6 +18,7 @@ import {
   schemaObjects,
   selectWholeTable,
 } from '../../database/copy/read-contents.js';
+import { createAsStored } from '../../database/copy/stored-rows.js';
 import { isVirtualTable } from '../../database/copy/virtual-tables.js';
 import { replaceCounters, writeContents } from '../../database/copy/write-contents.js';
 import { executorOn } from '../../database/sql/any-connection.js';
@@ -31,6 +32,7 @@ import { foldName, quoteName } from '../../database/sql/sql-literals.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import type { Feature } from '../../settings/features.js';
+import { beforeRestore } from '../backup/restore-hooks.js';
 import { fillTable, type ImportConnections } from './fill-table.js';
 import { countRows, rejectNewOrphans } from './import-checks.js';
 import { importConflict, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
@@ -45,7 +47,7 @@ export interface DatabaseImportRun extends ImportRun {
   readonly replace?: boolean;
   /** Tables, views, indexes and triggers to leave out. */
   readonly exclude?: readonly string[];
-  /** This member's features, for their option `afterImport`. */
+  /** This member's features, for their options `beforeRestore` and `afterImport`. */
   readonly features?: readonly Feature[];
   /** Called with the size of the file's data, before anything is written. */
   readonly requireRoom?: (bytes: number) => Promise<void>;
@@ -105,6 +107,13 @@ class DatabaseImport {
       this.total += rows;
     }
     const orphans = await withImportContext('the file', () => countOrphans(cluster, limits));
+    const executor = executorOn(cluster, limits);
+    const owned = (await new FeaturesTable(executor).schemas()).flatMap((it) => it.tables);
+    const isLikeRestore = owned.some((table) => replacesOrSkips(plan, table));
+    const finishRestore = await beforeRestore(
+      isLikeRestore ? (this.run.features ?? []) : [],
+      executor,
+    );
     // Triggers may write to a virtual table while the existing tables are filled, so it is replaced after that.
     await this.fillExistingTables(plan, clusterSchema);
     await withImportContext('the file', async () => {
@@ -120,10 +129,12 @@ class DatabaseImport {
     }
     const hasReplacedKeys = await withImportContext('the file', () => this.matchMembers(plan));
     await withImportContext('the file', () => rejectNewOrphans(cluster, orphans, limits));
-    await this.advanceEpoch(plan, hasReplacedKeys);
+    if (isLikeRestore || (hasReplacedKeys && owned.length > 0))
+      await new DatabaseEpoch(executor).advanceForRestore(undefined, currentDate());
+    await finishRestore();
     const names = plan.tables.map(({ source, target }) => (target ?? source).name);
     for (const { afterImport } of this.run.features ?? [])
-      await inCopiedContext(() => afterImport?.(executorOn(cluster, limits), names));
+      await inCopiedContext(() => afterImport?.(executor, names));
     return { tables: plan.tables.length, rows: this.total, notes: [...plan.notes, ...this.notes] };
   }
 
@@ -165,7 +176,7 @@ class DatabaseImport {
     for (const { type, name, table, sql } of schema) {
       if (type !== 'trigger' || !affected.has(foldName(table))) continue;
       await this.execute(`DROP TRIGGER IF EXISTS ${quoteName(name)}`);
-      await this.execute(sql);
+      await createAsStored(this.connections.cluster, sql, this.connections.limits);
     }
   }
 
@@ -261,21 +272,6 @@ class DatabaseImport {
     );
   }
 
-  /** For a feature, it is like a restore if the import fills its tables, or skips a trigger that maintains them. */
-  private async advanceEpoch(
-    { tables, suspended }: ImportPlan,
-    hasReplacedKeys: boolean,
-  ): Promise<void> {
-    const executor = executorOn(this.connections.cluster, this.connections.limits);
-    const owned = (await new FeaturesTable(executor).schemas()).flatMap((it) => it.tables);
-    const isAffected = (name: string): boolean =>
-      hasReplacedKeys ||
-      tables.some(({ target }) => target?.name === name) ||
-      suspended.some(({ sql }) => mentions(parseSql(sql), name));
-    if (owned.some(isAffected))
-      await new DatabaseEpoch(executor).advanceForRestore(undefined, currentDate());
-  }
-
   private advance(rows: number): void {
     // Cap the progress, because the total does not count every shadow table.
     this.done = Math.min(this.done + rows, this.total);
@@ -285,6 +281,14 @@ class DatabaseImport {
   private async execute(sql: string): Promise<void> {
     await this.connections.cluster.run(sql, [], this.connections.limits);
   }
+}
+
+/** For a feature, it is like a restore if the import fills its table, or skips a trigger that maintains it. */
+function replacesOrSkips({ tables, suspended }: ImportPlan, table: string): boolean {
+  return (
+    tables.some(({ target }) => target?.name === table) ||
+    suspended.some(({ sql }) => mentions(parseSql(sql), table))
+  );
 }
 
 /** Reports what SQLite rejects during `work` as a problem with `subject`. Other failures keep their status. */
