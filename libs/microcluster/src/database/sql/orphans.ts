@@ -5,7 +5,7 @@ import type { AnyConnection, CallOptions } from './any-connection.js';
 export type Orphans = ReadonlyMap<string, number>;
 
 export async function countOrphans(
-  connection: AnyConnection,
+  connection: Pick<AnyConnection, 'run'>,
   limits: CallOptions,
 ): Promise<Orphans> {
   const { rows } = await connection.run(
@@ -23,7 +23,7 @@ export async function countOrphans(
 
 /** @returns complete sentences, or `undefined` if no foreign key has more orphans than `before` */
 export async function describeNewOrphans(
-  connection: AnyConnection,
+  connection: Pick<AnyConnection, 'run'>,
   before: Orphans,
   limits: CallOptions,
 ): Promise<string | undefined> {

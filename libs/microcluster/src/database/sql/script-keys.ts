@@ -16,7 +16,7 @@ export class ScriptKeys {
 
   /** @param isLoad whether a `checked` transaction stands in for the default of a script that only loads */
   constructor(
-    private readonly connection: AnyConnection,
+    private readonly connection: Pick<AnyConnection, 'run'>,
     private readonly options: CallOptions,
     private readonly isLoad: boolean,
   ) {}

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { splitStatements, splitOperatorSql } from './sql-splitter.js';
+import { stepsOf } from './sql-batch.js';
+import { splitStatements } from './sql-splitter.js';
 
 function texts(sql: string): string[] {
   return splitStatements(sql).map((statement) => statement.sql);
@@ -111,7 +112,7 @@ describe('SQL written by an operator', () => {
     'SELECT 1; -- one\rSELECT 2',
     'SELECT 1, -- one\r2;\nSELECT 3',
   ])('is rejected if a comment hides the following lines: %j', (text) => {
-    expect(() => splitOperatorSql(text)).toThrow('Unix line endings');
+    expect(() => stepsOf(text)).toThrow('Unix line endings');
   });
 
   it.each([
@@ -120,12 +121,12 @@ describe('SQL written by an operator', () => {
     ['SELECT 1;\rSELECT 2;\r', 2],
     ['SELECT 1 -- one\r', 1],
   ])('is split if no comment hides a line: %j', (text, count) => {
-    expect(splitOperatorSql(text)).toHaveLength(count);
+    expect(stepsOf(text)).toHaveLength(count);
   });
 });
 
 it('scans a comment of a million hyphens once', () => {
-  expect(splitOperatorSql(`${'-'.repeat(1e6)}\nSELECT 'a\rb'`)).toHaveLength(1);
+  expect(stepsOf(`${'-'.repeat(1e6)}\nSELECT 'a\rb'`)).toHaveLength(1);
 });
 
 it('finds the query after a common table expression that is named like a verb', () => {

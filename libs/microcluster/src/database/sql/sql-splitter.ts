@@ -40,16 +40,6 @@ export function describeStatement({ sql, tokens }: StatementText): SqlStatement 
 }
 
 /**
- * Like {@link splitStatements}, for SQL written by an operator.
- *
- * @throws InvalidValueError as {@link rejectHiddenLines} does
- */
-export function splitOperatorSql(text: string): SqlStatement[] {
-  rejectHiddenLines(text);
-  return splitStatements(text);
-}
-
-/**
  * @throws InvalidValueError if a line comment ends with a lone carriage return. SQLite would treat the following lines
  * as part of the comment.
  */

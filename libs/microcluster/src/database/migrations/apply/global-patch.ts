@@ -16,14 +16,20 @@ import {
   readIfPresent,
   readWithoutLossIfPresent,
 } from '../../../state/file-presence.js';
+import type { AnyConnection } from '../../sql/any-connection.js';
+import { ScriptKeys } from '../../sql/script-keys.js';
+import { planScript, ScriptState } from '../../sql/script-plan.js';
+import { foreignKeysSetBy, type ScriptStep } from '../../sql/script-step.js';
+import { stepsOf } from '../../sql/sql-batch.js';
 import type { SqlSession } from '../../sql/sql-session.js';
-import { splitOperatorSql, type SqlStatement } from '../../sql/sql-splitter.js';
 import { patchIdOf, recordApplied, wasApplied, withPatchId } from './applied-patches.js';
 import { rejectClusterTableChanges } from '../../tables/cluster-tables.js';
 
 /** The statements that a recovery writes. They are idempotent, because each sets one value of one member. */
 const RECOVERY_STATEMENT =
   /^\s*UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*'\s*;?\s*$/;
+
+const { signal: NEVER } = new AbortController();
 
 /** Whether `file` has statements that {@link applyGlobalPatch} has not run yet, or whose outcome is unknown. */
 export async function hasGlobalPatch(file: string): Promise<boolean> {
@@ -58,14 +64,13 @@ export async function applyGlobalPatch(session: SqlSession, file: string): Promi
     const text = await readWithoutLossIfPresent(file, 'it');
     if (text === undefined) return wasInterrupted;
     rejectClusterTableChanges(text);
-    const statements = withoutTransaction(splitOperatorSql(text));
-    isIdempotent = statements.every(({ sql }) => RECOVERY_STATEMENT.test(sql));
+    const steps = stepsOf(text);
+    rejectSeveralTransactions(steps);
+    isIdempotent = steps.every(({ sql }) => RECOVERY_STATEMENT.test(sql));
     const id = randomUUID();
-    await session.transaction(async () => {
+    await withTransaction(session, steps, async (runSteps) => {
       if (!isIdempotent) await recordApplied(session, id);
-      for (const { sql, returnsRows } of statements) {
-        await (returnsRows ? session.query(sql) : session.execute(sql));
-      }
+      await runSteps();
       if (isIdempotent) return;
       await writeFileAtomic(file, withPatchId(text, id), 0o600);
       await rename(file, aside);
@@ -81,6 +86,43 @@ export async function applyGlobalPatch(session: SqlSession, file: string): Promi
   }
   await removeFileDurably(isIdempotent ? file : aside);
   return true;
+}
+
+/** Treats foreign keys as `microctl sql --transaction` does. */
+async function withTransaction(
+  session: SqlSession,
+  steps: readonly ScriptStep[],
+  work: (runSteps: () => Promise<void>) => Promise<void>,
+): Promise<void> {
+  const { keyModes } = await planScript(() => steps, true, NEVER);
+  const state = new ScriptState(true);
+  const keys = new ScriptKeys(connectionOf(session), {}, false);
+  const runSteps = async (): Promise<void> => {
+    await keys.afterBegin();
+    for (const step of steps) {
+      state.advance(step);
+      if (isTransactionControl(step) || foreignKeysSetBy(step) !== undefined) continue;
+      await keys.beforeStep(step, state.keys);
+      await (step.returnsRows ? session.query(step.sql) : session.execute(step.sql));
+    }
+    await keys.beforeCommit();
+  };
+  await keys.use(keyModes.get(0) ?? 'on');
+  try {
+    await session.transaction(() => work(runSteps));
+  } finally {
+    await keys.use('on');
+  }
+}
+
+/** Supports only the queries of {@link ScriptKeys}, whose parameters are strings and whose columns have distinct names. */
+function connectionOf(session: SqlSession): Pick<AnyConnection, 'run'> {
+  return {
+    async run(sql, parameters) {
+      const rows = await session.query(sql, parameters?.map(String));
+      return { columns: [], rows: rows.map(Object.values), rowsAffected: 0 };
+    },
+  };
 }
 
 /**
@@ -109,29 +151,18 @@ async function resolveInterrupted(
   return isApplied;
 }
 
-/**
- * Removes a transaction that encloses all statements, as in a dump, because the patch already runs in one.
- *
- * @throws Error for any other transaction control statement
- */
-function withoutTransaction(statements: readonly SqlStatement[]): readonly SqlStatement[] {
-  const controls = statements.filter(isTransactionControl);
-  if (controls.length === 0) return statements;
-  const [begin, end] = controls;
-  const before = begin === undefined ? [] : statements.slice(0, statements.indexOf(begin));
-  const isAround =
-    controls.length === 2 &&
-    begin?.opening[0] === 'BEGIN' &&
-    before.every(({ opening }) => opening[0] === 'PRAGMA') &&
-    end === statements.at(-1) &&
-    end?.opening[0] !== 'ROLLBACK';
-  if (isAround) return statements.filter((statement) => !isTransactionControl(statement));
+/** Allows one transaction that encloses all statements except pragmas, as in a dump or a table rebuild. */
+function rejectSeveralTransactions(steps: readonly ScriptStep[]): void {
+  const count = steps.filter(isTransactionControl).length;
+  const others = steps.filter(({ verb }) => verb !== 'PRAGMA');
+  const isAround = others[0]?.control === 'begin' && others.at(-1)?.control === 'commit';
+  if (count === 0 || (count === 2 && isAround)) return;
   throw new Error(
     'the whole file runs in one transaction, so remove BEGIN, COMMIT and ROLLBACK. Put statements that need ' +
       'separate transactions into separate patches',
   );
 }
 
-function isTransactionControl({ opening: [verb = '', next] }: SqlStatement): boolean {
-  return ['BEGIN', 'COMMIT', 'END'].includes(verb) || (verb === 'ROLLBACK' && next !== 'TO');
+function isTransactionControl({ control }: ScriptStep): boolean {
+  return control !== undefined && control !== 'savepoint';
 }
