@@ -15,6 +15,24 @@ export function keyOf(node: SqlNode | undefined): string {
   return foldName(nameOf(node));
 }
 
+export function isDoubleQuoted({ source, start }: SqlNode): boolean {
+  return source[start] === '"';
+}
+
+/** Whether the texts differ at most in the quotes of strings, as `"a"` and `'a'` do. */
+export function differOnlyInQuotes(one: Nodes, other: Nodes): boolean {
+  const mayBeString = (node: SqlNode): boolean => node.kind === 'string' || isDoubleQuoted(node);
+  const isSame = (left: SqlNode, right: SqlNode | undefined): boolean => {
+    if (right === undefined) return false;
+    if (left.kind === 'group' && right.kind === 'group') {
+      return differOnlyInQuotes(left.nodes, right.nodes);
+    }
+    const isSameString = [left, right].every(mayBeString) && nameOf(left) === nameOf(right);
+    return isSameString || normalizeNode(left) === normalizeNode(right);
+  };
+  return one.length === other.length && one.every((node, at) => isSame(node, other[at]));
+}
+
 /** Whether any name in the nodes is `name`. */
 export function mentions(nodes: Nodes, name: string): boolean {
   const key = foldName(name);

@@ -1,5 +1,11 @@
 /** Reads the schema that a database has, and the one that the entities declare. */
-import { following, impliedFormat, nameOf, parseSql } from '@microcluster/dqlite/internal';
+import {
+  createMetadataTable,
+  following,
+  impliedFormat,
+  nameOf,
+  parseSql,
+} from '@microcluster/dqlite/internal';
 import { Table, TableForeignKey, type EntityMetadata, type QueryRunner } from 'typeorm';
 import { parseObjects } from '../../database/migrations/expand-check/schema-snapshot.js';
 import { isVirtualTable, shadowTablesOf } from '../../database/copy/virtual-tables.js';
@@ -60,6 +66,8 @@ export async function readDeclaredSchema(
   history: SchemaHistory,
 ): Promise<DeclaredSchema> {
   const { dataSource } = runner;
+  // TypeORM reads this table for a generated column, but a migration function does not create it.
+  await createMetadataTable(runner);
   const virtual = (await storedObjects(runner)).filter(isVirtualTable);
   const tables: TableModel[] = [];
   const objects: DependentObject[] = [];

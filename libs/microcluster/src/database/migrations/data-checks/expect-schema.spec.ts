@@ -37,8 +37,9 @@ it('rejects a statement that creates nothing', async () => {
 
 it('accepts a string in either kind of quotes, but no other string', async () => {
   const table = (value: string, allowed: string) =>
-    `CREATE TABLE t (kind text DEFAULT ${value} CHECK (kind IN (${allowed})), "new" text)`;
+    `CREATE TABLE t (kind text DEFAULT ${value} CHECK (kind IN (${allowed})), other text)`;
   await compare(table('"New"', `'New', 'new'`), table("'New'", '"New", "new"'));
+  await expect(compare(table('1', '"other"'), table('1', "'other'"))).rejects.toThrow('the checks');
   await expect(compare(table("'Old'", "'Old'"), table("'old'", "'Old'"))).rejects.toThrow(
     'the column "t"."kind" has changed',
   );

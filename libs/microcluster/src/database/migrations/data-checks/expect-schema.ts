@@ -1,7 +1,6 @@
 /** `expectSchema()`, which keeps a table rebuild from running on a table that it was not written for. */
 import {
   declaredType,
-  flatten,
   following,
   nameOf,
   parseSql,
@@ -11,7 +10,7 @@ import {
 } from '@microcluster/dqlite/internal';
 import {
   isSameDefinition,
-  readObjects,
+  readSchemaSnapshot,
   snapshotOf,
   type SchemaSnapshot,
   type Table,
@@ -39,11 +38,8 @@ export async function expectSchema(
   db: { query(sql: string): Promise<unknown> },
   statements: readonly string[],
 ): Promise<void> {
-  const [expected, actual] = [statements.map(objectOf), await readObjects(db)];
-  if (compare(expected, actual).length === 0) return;
-  const quoted = new Set([...expected, ...actual].flatMap(doubleQuotedTexts));
-  const respell = (it: SchemaObject): SchemaObject => withDoubleQuotes(it, quoted);
-  const found = compare(expected.map(respell), actual.map(respell));
+  const expected = snapshotOf(statements.map(objectOf));
+  const found = [...differences(expected, await readSchemaSnapshot(db))];
   if (found.length === 0) return;
   throw new UnexpectedSchemaError(
     `it was generated for another schema, and would lose the difference: ${found.join(', and ')}. After a merge, ` +
@@ -62,29 +58,6 @@ function objectOf(sql: string): SchemaObject {
   const isDependent = type === 'index' || type === 'trigger';
   const table = isDependent ? nameOf(following(parseSql(sql), 'ON')[0]) : target.name;
   return { kind: 'object', type, name: target.name, table, sql: sql.replace(/;\s*$/, '') };
-}
-
-function doubleQuotedTexts({ sql }: SchemaObject): string[] {
-  return flatten(parseSql(sql))
-    .filter(({ start }) => sql[start] === '"')
-    .map(nameOf);
-}
-
-/**
- * Puts the strings with these texts in double quotes. If a released migration has changed `"a"` to `'a'`, older
- * databases keep the first spelling, and newer ones have the second.
- */
-function withDoubleQuotes(object: SchemaObject, texts: ReadonlySet<string>): SchemaObject {
-  let { sql } = object;
-  for (const node of flatten(parseSql(sql)).toReversed()) {
-    if (node.kind !== 'string' || !texts.has(nameOf(node))) continue;
-    sql = sql.slice(0, node.start) + quoteAlways(nameOf(node)) + sql.slice(node.end);
-  }
-  return { ...object, sql };
-}
-
-function compare(expected: readonly SchemaObject[], actual: readonly SchemaObject[]): string[] {
-  return [...differences(snapshotOf(expected), snapshotOf(actual))];
 }
 
 function* differences(expected: SchemaSnapshot, actual: SchemaSnapshot): Generator<string> {

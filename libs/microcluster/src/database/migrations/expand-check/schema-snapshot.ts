@@ -3,11 +3,12 @@ import { type Nodes, following, is, itemsOf, parseSql } from '@microcluster/dqli
 import { z } from 'zod';
 import type { SchemaObject } from '../../copy/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../../copy/virtual-tables.js';
-import { normalize } from '../../sql/sql-comparison.js';
+import { differOnlyInQuotes, normalize } from '../../sql/sql-comparison.js';
 import { foldName } from '../../sql/sql-literals.js';
 import {
   keyParts,
   tableDefinition,
+  withStrings,
   type TableDefinition,
   type UniqueKey,
 } from './table-definition.js';
@@ -63,14 +64,10 @@ export async function readSchemaSnapshot(
   db: Queryable,
   previous?: SchemaSnapshot,
 ): Promise<SchemaSnapshot> {
-  return snapshotOf(await readObjects(db), previous);
-}
-
-export async function readObjects(db: Queryable): Promise<SchemaObject[]> {
   const rows = await db.query(
     `SELECT type, name, tbl_name AS "table", sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*' ORDER BY name`,
   );
-  return parseObjects(rows);
+  return snapshotOf(parseObjects(rows), previous);
 }
 
 /** @param rows those of `sqlite_master`, with `tbl_name` as `table` */
@@ -102,7 +99,8 @@ export function indexKey({ nodes }: Definition): Pick<UniqueKey, 'parts' | 'wher
 }
 
 export function isSameDefinition(one: Definition, other: Definition): boolean {
-  return one === other || identify(one) === identify(other);
+  if (one === other || identify(one) === identify(other)) return true;
+  return one.isUnique === other.isUnique && differOnlyInQuotes(one.nodes, other.nodes);
 }
 
 function identify(definition: Definition): string {
@@ -150,7 +148,16 @@ function toTable(
   const indexes = own.filter(({ type }) => type === 'index');
   const uniqueIndexes = indexes
     .filter(({ isUnique }) => isUnique)
-    .map((it) => ({ ...indexKey(it), onConflict: 'ABORT', isPrimary: false, index: it.name }));
+    .map((it) => {
+      const { parts, where } = indexKey(it);
+      return {
+        parts: parts.map((part) => withStrings(part, parsed.columns)),
+        where: withStrings(where, parsed.columns),
+        onConflict: 'ABORT',
+        isPrimary: false,
+        index: it.name,
+      };
+    });
   return {
     ...parsed,
     name,

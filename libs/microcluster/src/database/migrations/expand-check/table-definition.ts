@@ -9,7 +9,8 @@ import {
   type ParsedConstraint,
   type ParsedForeignKey,
 } from '@microcluster/dqlite/internal';
-import { keyOf, normalize } from '../../sql/sql-comparison.js';
+import { isDoubleQuoted, keyOf, normalize } from '../../sql/sql-comparison.js';
+import { quoteText } from '../../sql/sql-literals.js';
 
 export interface Column {
   readonly name: string;
@@ -51,8 +52,9 @@ export interface TableDefinition {
 
 export function tableDefinition(sql: string): TableDefinition {
   const { constraints, ...table } = parseCreateTable(sql);
+  const names = new Set(table.columns.map((it) => foldName(it.name)));
   const columns = new Map(
-    table.columns.map((it) => [foldName(it.name), toColumn(it, constraints)]),
+    table.columns.map((it) => [foldName(it.name), toColumn(it, constraints, names)]),
   );
   const options = table.options.map(({ nodes }) => normalize(nodes).toUpperCase());
   const uniqueKeys: UniqueKey[] = [];
@@ -60,7 +62,7 @@ export function tableDefinition(sql: string): TableDefinition {
   const foreignKeys: ForeignKey[] = [];
   let rowid: string | undefined;
   for (const it of constraints) {
-    if (it.kind === 'check') checks.push(it.value);
+    if (it.kind === 'check') checks.push(withStrings(it.value, names));
     if (it.kind === 'foreign key') {
       foreignKeys.push({
         columns: it.columns.map(foldName),
@@ -98,19 +100,39 @@ export function keyParts(parts: readonly Nodes[]): Nodes[] {
   );
 }
 
-function toColumn({ name, type }: ParsedColumn, all: readonly ParsedConstraint[]): Column {
+/**
+ * Reads a double-quoted name that is no column as a string, as SQLite does in a stored definition. If a released
+ * migration has changed `"a"` to `'a'`, older databases keep the first spelling, and newer ones have the second.
+ */
+export function withStrings(expression: Nodes, columns: Pick<ReadonlySet<string>, 'has'>): Nodes {
+  return expression.map((node, at) => {
+    if (node.kind === 'group') return { ...node, nodes: withStrings(node.nodes, columns) };
+    const [previous, next] = [expression[at - 1], expression[at + 1]];
+    const isValue = !is(previous, '.', 'AS', 'COLLATE') && !is(next, '.') && next?.kind !== 'group';
+    const isColumn = columns.has(keyOf(node)) || /^(?:rowid|oid|_rowid_)$/.test(keyOf(node));
+    const isString = isDoubleQuoted(node) && isValue && !isColumn;
+    return isString ? { ...node, kind: 'string', text: quoteText(nameOf(node)) } : node;
+  });
+}
+
+function toColumn(
+  { name, type }: ParsedColumn,
+  all: readonly ParsedConstraint[],
+  names: ReadonlySet<string>,
+): Column {
   const own = all.filter(({ owner }) => owner === name);
   const valueOf = (kind: ParsedConstraint['kind']): Nodes => {
     const found = own.findLast((it) => it.kind === kind);
     return found !== undefined && 'value' in found ? found.value : [];
   };
-  const value = valueOf('default');
+  // A default cannot refer to a column.
+  const value = withStrings(valueOf('default'), new Set());
   return {
     name,
     type: normalize(type),
     notNull: own.findLast((it) => it.kind === 'not null')?.onConflict,
     default: value.length === 1 && is(value[0], 'NULL') ? [] : value,
     collation: keyOf(valueOf('collation')[0]) || 'binary',
-    generated: valueOf('expression'),
+    generated: withStrings(valueOf('expression'), names),
   };
 }
