@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(() => project[Symbol.asyncDispose]());
 
-async function write(options: string, prelude = ''): Promise<void> {
+async function write(options: string, prelude = '', providers = ''): Promise<void> {
   const manifest = {
     name: 'shop',
     version: '1.0.0',
@@ -35,7 +35,7 @@ async function write(options: string, prelude = ''): Promise<void> {
     import { EntitySchema } from 'typeorm';
     ${prelude}
     class AppModule {}
-    Module({ imports: [MicroclusterModule.forRoot({ version: '1.0.0', ${options} })] })(AppModule);
+    Module({ imports: [MicroclusterModule.forRoot({ version: '1.0.0', ${options} })], providers: [${providers}] })(AppModule);
     await runDaemon(AppModule);`,
   );
 }
@@ -84,5 +84,20 @@ it('an application that cannot start on the build machine is bundled with a warn
   expect(await project.run(`${TOOL} bundle`)).toEqual({
     code: 0,
     output: expect.stringMatching(/^Warning: The migrations were not checked.*SHOP_KEY.*^Wrote /ms),
+  });
+});
+
+it('an application that fails during the check is bundled with a warning', async () => {
+  // The provider fails when the check has read its request, and the migration keeps the check from finishing.
+  await write(
+    'migrations: [() => { check.resolve(); return new Promise(() => {}); }]',
+    'const check = Promise.withResolvers();',
+    "{ provide: 'broker', useFactory: () => check.promise.then(() => { throw new Error('No broker'); }) }",
+  );
+  expect(await project.run(`${TOOL} bundle`)).toEqual({
+    code: 0,
+    output: expect.stringMatching(
+      /^Warning: The migrations were not checked.*No broker.*^Wrote /ms,
+    ),
   });
 });

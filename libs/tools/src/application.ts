@@ -20,8 +20,8 @@ const CLEANUP = 'read -r _; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
 
 const failureSchema = z.object({ error: z.string() });
 
-/** The application has not reached `MicroclusterModule`, so it has not read the request. */
-export class StartupError extends ToolError {}
+/** The application has ended without a response. Its other providers start, and can fail, while it works on a request. */
+export class NoResponseError extends ToolError {}
 
 export interface ApplicationRequest {
   readonly body: object;
@@ -63,9 +63,7 @@ export async function askApplication(
     );
   }
   return withTemporaryFolder(async (directory) => {
-    // The application deletes this file when it has read it.
-    const requestFile = join(directory, 'request.json');
-    await writeFile(requestFile, JSON.stringify(body));
+    await writeFile(join(directory, 'request.json'), JSON.stringify(body));
     const output: string[] = [];
     const timeout = new AbortController();
     let hasBegun = false;
@@ -87,10 +85,8 @@ export async function askApplication(
       const outcome = timeout.signal.aborted
         ? `timed out after ${TIMEOUT_MS / 1_000} s`
         : description;
-      const summary = `${main} ${outcome} before it had ${goal}.`;
-      throw existsSync(requestFile)
-        ? new StartupError([summary + STARTUP_ADVICE, ...output].join('\n'))
-        : new ToolError([summary, ...output].join('\n'));
+      const summary = `${main} ${outcome} before it had ${goal}.${hasBegun ? '' : STARTUP_ADVICE}`;
+      throw new NoResponseError([summary, ...output].join('\n'));
     }
     const response: unknown = JSON.parse(await readFile(file, 'utf8'));
     const { data: failure } = failureSchema.safeParse(response);

@@ -1,7 +1,7 @@
 /** Runs `microcluster migration check` before a bundle or a package is complete. */
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { StartupError } from '../application.js';
+import { NoResponseError } from '../application.js';
 import { describeProblems } from '../migration/describe-plan.js';
 import { requestPlan, type MigrationPlan } from '../migration/request-plan.js';
 import type { Project } from '../project.js';
@@ -26,7 +26,7 @@ export async function checkMigrations(
   try {
     const plan = await requestPlan(project, {}, NEVER).catch((error: unknown) => {
       // Some projects run only when they are bundled, for example if their imports omit the file extension.
-      if (!(error instanceof StartupError)) throw error;
+      if (!(error instanceof NoResponseError)) throw error;
       return planOfBundle(project, bundle, main);
     });
     const problems = describeProblems(plan, project);
@@ -34,7 +34,7 @@ export async function checkMigrations(
     for (const warning of plan.warnings) console.warn(`Warning: ${warning}`);
   } catch (cause) {
     if (!(cause instanceof ToolError)) throw cause;
-    if (cause instanceof StartupError) {
+    if (cause instanceof NoResponseError) {
       return console.warn(`Warning: The migrations were not checked. ${cause.message}`);
     }
     throw new ToolError(
