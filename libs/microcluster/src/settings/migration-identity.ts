@@ -10,10 +10,10 @@ export const identitySchema = z.object({
   name: z.string(),
   /** Never changes: the timestamp of a class, or the name from `namedMigration()`. */
   id: z.string().optional(),
-  /** Of the source text. A build may change it, for example by inlining a constant. */
+  /** The checksum of the source text, without a bundler's suffixes. */
+  code: z.string().optional(),
+  /** The same with the suffixes. Only release 0.6 records it, because that release takes any match for a move. */
   checksum: z.string().optional(),
-  /** The checksum of the SQL with which a function without an id began when it was applied. Absent up to 0.6. */
-  statements: z.string().optional(),
 });
 export type MigrationIdentity = z.output<typeof identitySchema>;
 
@@ -66,8 +66,8 @@ export function identityOf(marked: ExternalUpdate): MigrationIdentity {
   const name = stableName ?? withoutSuffixes(migrationName(migration));
   const id =
     (isMigrationClass(migration) || stableName ? timestampOf(name) : undefined) ?? stableName;
-  const checksum = checksumOf(withoutSuffixes(sourceOf(migration)));
-  return { name, ...(id && { id }), ...(checksum && { checksum }) };
+  const code = checksumOf(withoutSuffixes(sourceOf(migration)));
+  return { name, ...(id && { id }), ...(code && { code }) };
 }
 
 /** The code that runs, without the function's name. */

@@ -54,7 +54,7 @@ export async function rejectReplacedMigrations(
   });
   for (const [owner, migrations] of migrator.lists) {
     const applied = histories.get(owner)?.slice(0, schemaOf(state, owner).applied) ?? [];
-    await rejectMisplaced(owner, applied, migrations);
+    rejectMisplaced(owner, applied, migrations);
   }
   const checked: Expansion[] = [];
   for (const expansion of state.expansions) {

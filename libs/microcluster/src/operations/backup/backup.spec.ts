@@ -24,6 +24,7 @@ import type { SchemaObject } from '../../database/copy/contents.js';
 import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
+import { APPLICATION } from '../../database/tables/compatibility-table.js';
 import { parseFeature } from '../../settings/features.js';
 import { namedMigration } from '../../settings/migration-identity.js';
 import type { ExternalUpdate, SchemaUpdate } from '../../settings/schema-update.js';
@@ -132,8 +133,17 @@ class ConcurrentlyWrittenConnection extends ForwardingConnection {
   }
 }
 
-const restore = (database: OpenDatabase, updates?: readonly ExternalUpdate[]) =>
-  restoreBackup(database.engine, file, 'The backup', versions, updating(database, updates), signal);
+function restore(database: OpenDatabase, updates: readonly ExternalUpdate[] = external) {
+  const release = { ...versions, migrations: new Map([[APPLICATION, updates]]) };
+  return restoreBackup(
+    database.engine,
+    file,
+    'The backup',
+    release,
+    updating(database, updates),
+    signal,
+  );
+}
 
 describe.each(ENGINES)('a backup on $name', ({ open }) => {
   let database: OpenDatabase;

@@ -43,16 +43,29 @@ const statementsOf = (step: Step) =>
 const run = (list: string) => `async (db) => { for (const sql of ${list}) await db.execute(sql); }`;
 const constant = (step: Step, name: string) =>
   `const ${name} = ${statementsOf(step)}; export default ${run(name)};`;
+const CREATE = "await db.execute('CREATE TABLE IF NOT EXISTS prices (amount)');";
 
 /** The module of a migration. It can import its statements from `STEP.sql.mjs`. */
 const STYLES = {
   'inline SQL': (step) => `export default ${run(statementsOf(step))};`,
+  'inline SQL and constants of the same name': (step) =>
+    `const extra = []; export default ${run(`${statementsOf(step)}.concat(extra)`)};`,
   'constants of the same name': (step) => constant(step, 'statements'),
   'constants of different names': (step) => constant(step, `${step}Sql`),
   'imports and constants': (step) =>
     step === 'prices'
       ? `import statements from './${step}.sql.mjs'; export default ${run('statements')};`
       : constant(step, 'statements'),
+  'aliased imports': (step) =>
+    step === 'discount'
+      ? constant(step, 'statements')
+      : `import { ${step}Sql as statements } from './${step}.sql.mjs'; export default ${run('statements')};`,
+  'a shared string and inlined constants': (step) =>
+    step === 'discount'
+      ? `let sql = '${SQL[step]}'; sql += ''; export default async (db) => { ${CREATE} await db.execute(sql); };`
+      : `const sql = '${SQL[step]}'; export default async (db) => { ${CREATE} await db.execute(sql); };`,
+  'a shared string and helpers of the same name': (step) =>
+    `function sqlOf() { return '${SQL[step]}'; } export default async (db) => { ${CREATE} await db.execute(sqlOf()); };`,
   'functions of the same name': (step) =>
     `const statements = ${statementsOf(step)}; const applyAll = ${run('statements')}; export default applyAll;`,
   'closures of a factory': (step) =>
@@ -74,6 +87,7 @@ const CHANGES: [Build, Build][] = [
   ['bundled', 'compiled'],
   ['bundled without names', 'bundled without names'],
   ['minified', 'minified'],
+  ['minified', 'compiled'],
 ];
 
 let directory: string;
@@ -82,13 +96,21 @@ beforeAll(async () => {
 });
 afterAll(() => rm(directory, { recursive: true }));
 
-async function release(style: Style, kind: Build, steps: Step[]): Promise<List> {
+const releases = new Map<string, Promise<List>>();
+function release(...args: Parameters<typeof buildRelease>): Promise<List> {
+  return releases.getOrInsertComputed(args.join(), () => buildRelease(...args));
+}
+
+async function buildRelease(style: Style, kind: Build, steps: Step[]): Promise<List> {
   const folder = path.join(directory, randomUUID());
   const write = (file: string, text: string) => writeFile(path.join(folder, file), text);
   await mkdir(folder);
   for (const step of steps) {
     await write(`${step}.mjs`, STYLES[style](step));
-    await write(`${step}.sql.mjs`, `export default ${statementsOf(step)};`);
+    await write(
+      `${step}.sql.mjs`,
+      `export const ${step}Sql = ${statementsOf(step)}; export default ${statementsOf(step)};`,
+    );
   }
   const imports = steps.map((step) => `import ${step} from './${step}.mjs';`);
   await write('list.mjs', `${imports.join('')} export const list = [${steps}];`);
@@ -141,51 +163,108 @@ const prices = async (engine: SqlEngine) =>
   (await engine.run('SELECT amount FROM prices')).rows.flat().map(Number);
 const compile = (source: string): ExternalUpdate => runInThisContext(`(${source})`);
 
-describe.each(Object.keys(STYLES) as Style[])('unnamed migrations with %s', (style) => {
-  it.each(CHANGES)('can be appended to, but not moved (%s, then %s)', async (from, to) => {
-    const engine = await form(await release(style, from, FIRST));
-    await migrate(engine, await release(style, from, HOTFIX));
-    const backup = await backUp(engine);
+const RECORDS = {
+  'this release': form,
+  '0.6': async (list: List) => recordAsBefore(await form(list), list),
+};
 
+describe.each(Object.entries(RECORDS))('the records of %s', (_, record) => {
+  describe.each(Object.keys(STYLES) as Style[])('for unnamed migrations with %s', (style) => {
+    it.each(CHANGES)('accept an appended migration (%s, then %s)', async (from, to) => {
+      const appended = await release(style, to, APPENDED);
+      const engine = await record(await release(style, from, FIRST));
+      const backup = await backUp(engine);
+      await migrate(engine, appended);
+      await restore(engine, appended, backup);
+      expect(await prices(engine)).toEqual([499]);
+      await migrate(await record(await release(style, from, HOTFIX)), appended);
+    });
+  });
+
+  it.each<[Style, Build, Build]>([
+    ['inline SQL', 'bundled', 'bundled'],
+    ['inline SQL', 'compiled', 'bundled'],
+    ['inline SQL', 'bundled', 'compiled'],
+    ['inline SQL', 'minified', 'minified'],
+    ['inline SQL and constants of the same name', 'compiled', 'bundled'],
+  ])('reject a moved migration with %s (%s, then %s)', async (style, from, to) => {
+    const engine = await record(await release(style, from, HOTFIX));
     const misplaced = await release(style, to, MISPLACED);
-    await expect(migrate(engine, misplaced)).rejects.toThrow('is now migration 3');
-    await expect(restore(await form(misplaced), misplaced, backup)).rejects.toThrow(
-      'has another order of migrations',
-    );
-
-    const appended = await release(style, to, APPENDED);
-    await migrate(engine, appended);
-    for (const target of [engine, await form(appended)]) {
-      await restore(target, appended, backup);
-      expect(await prices(target)).toEqual([499]);
-    }
-  });
-
-  it.each(CHANGES)('match the records of 0.6 (%s, then %s)', async (from, to) => {
-    const [first, hotfix] = await Promise.all(
-      [FIRST, HOTFIX].map((steps) => release(style, from, steps)),
-    );
-    const backup = await backUp(await recordAsBefore(await form(first), first));
-    const engine = await recordAsBefore(await form(hotfix), hotfix);
-    const appended = await release(style, to, APPENDED);
-    await migrate(engine, appended);
-    await restore(engine, appended, backup);
-    expect(await prices(engine)).toEqual([499]);
-  });
-});
-
-it.each<Style>(['inline SQL', 'constants of different names'])(
-  'the records of 0.6 still reject a moved migration with %s',
-  async (style) => {
-    const hotfix = await release(style, 'bundled', HOTFIX);
-    const engine = await recordAsBefore(await form(hotfix), hotfix);
-    const misplaced = await release(style, 'bundled', MISPLACED);
     await expect(migrate(engine, misplaced)).rejects.toThrow('is now migration 3');
     await expect(restore(await form(misplaced), misplaced, await backUp(engine))).rejects.toThrow(
       'has another order of migrations',
     );
-  },
-);
+  });
+
+  /** Upgrades between lists of empty functions that show these source texts. */
+  async function upgrade(before: string[], after: string[]): Promise<unknown> {
+    const listOf = (sources: string[]): List =>
+      sources.map((source) => {
+        const { name } = compile(source);
+        return Object.defineProperties(async () => {}, {
+          name: { value: name },
+          toString: { value: () => source },
+        });
+      });
+    return migrate(await record(listOf(before)), listOf(after));
+  }
+
+  it.each([
+    ['a constant', "(db) => db.execute('ANALYZE t')", '(db) => db.execute(sql)'],
+    ['a template', "(db) => db.execute('ANALYZE t')", '(db) => db.execute(`ANALYZE ${table}`)'],
+    ['a sum', "(db) => db.execute('ANALYZE t')", "(db) => db.execute('ANALYZE ' + table)"],
+    ['a placeholder', '(db) => db.execute(`ANALYZE ${a}`)', '(db) => db.execute(`ANALYZE ${b}`)'],
+    ['a pattern', "(db) => db.execute(f(/'/, a, ''))", "(db) => db.execute(f(/'/, b, ''))"],
+    ['a comment', "(db) => /* it's */ db.execute(a, '')", "(db) => /* it's */ db.execute(b, '')"],
+    ['a numbered name', 'function apply(db) { a(db) }', 'function apply2(db) { b(db) }'],
+    ['a prefixed name', 'function apply(db) { a(db) }', 'function notes_apply(db) { b(db) }'],
+    ['a minified name', 'function aBc(db) { a(db) }', 'function aBd(db) { b(db) }'],
+  ])('accept an appended function that looks like an earlier build of %s', async (_, old, own) => {
+    await expect(upgrade([old], [own, old])).resolves.toBeDefined();
+  });
+
+  it.each([
+    "(db) => db.execute('DELETE FROM t WHERE old')",
+    '(db) => db.execute(`DELETE FROM ${table} WHERE old`)',
+    'async (db) => { for (const sql of statements) await db.execute(sql); }',
+  ])('reject a function with its own SQL that has moved behind %s', async (other) => {
+    const fix = "(db) => db.execute('DELETE FROM t')";
+    await expect(upgrade([fix], [other, fix])).rejects.toThrow('is now migration 2');
+  });
+
+  it('accept an exchange with a function that has no SQL, but no insertion before it', async () => {
+    const [a, b, c] = ['a', "'b'", 'c'].map((it) => `(db) => db.execute(${it})`);
+    const fix = 'function toCents(db) {}';
+    await upgrade([a, fix], [fix, a]);
+    await expect(upgrade([a, fix, c], [b, a, fix, c])).rejects.toThrow('is now migration 3');
+  });
+
+  it('accept a migration that begins with the same query as an applied one', async () => {
+    const first = compile(run(statementsOf('prices')));
+    const [toCents, discount] = [SQL.toCents, SQL.discount].map(
+      (sql) =>
+        `async (db) => { for (const _ of await db.query('SELECT * FROM prices')) await db.execute('${sql}'); }`,
+    );
+    const backup = await backUp(await record([first, compile(toCents)]));
+    for (const applied of [
+      compile(toCents),
+      namedMigration('to-cents', compile(toCents)),
+      compile(run(statementsOf('toCents'))),
+    ]) {
+      const engine = await record([first, compile(toCents)]);
+      const list = [first, applied, compile(discount)];
+      await migrate(engine, list);
+      await restore(engine, list, backup);
+      expect(await prices(engine)).toEqual([499]);
+    }
+  });
+});
+
+it('a record has no checksum that 0.6 could take for a move after a rollback', async () => {
+  const engine = await form(await release('inline SQL', 'bundled', FIRST));
+  const { rows } = await engine.run('SELECT identity FROM core_schema_updates');
+  expect(JSON.parse(String(rows[0][0]))).not.toHaveProperty('checksum');
+});
 
 it('a bundle writes the same records as the compiled project', async () => {
   const records = async (kind: Build) => {
@@ -223,15 +302,14 @@ it.each<[string, (body: string, step: string) => ExternalUpdate]>([
   }
 });
 
-it('an upgrade calls no applied migration, and a pending one only up to its first query', async () => {
+it('a migration is called only to apply it', async () => {
   const calls: string[] = [];
-  const list = ['a', 'b'].map((name): ExternalUpdate => async (db) => {
-    calls.push(`start ${name}`);
-    await db.query('SELECT ?', [name]).finally(() => calls.push(`end ${name}`));
+  const list = ['a', 'b', 'c'].map((name): ExternalUpdate => async (db) => {
+    calls.push(name);
+    await db.execute(`CREATE TABLE ${name} (id)`);
   });
-  const engine = await form(list.slice(0, 1));
-  calls.length = 0;
+  const engine = await form(list.slice(0, 2));
   await migrate(engine, list);
   await migrate(engine, list);
-  expect(calls).toEqual(['start b', 'start b', 'end b']);
+  expect(calls).toEqual(['a', 'b', 'c']);
 });

@@ -4,10 +4,9 @@ import type { MigrationLists } from '../../cluster/upgrade/migrator.js';
 import { describeVersion } from '../../cluster/upgrade/plan-upgrade.js';
 import type { SchemaObject } from '../../database/copy/contents.js';
 import {
+  candidatesOf,
   findMisplaced,
-  findMisplacedIn,
   migrationHistories,
-  withoutBuildDetails,
   type MigrationHistory,
 } from '../../database/migrations/apply/migration-order.js';
 import type { CopiedRows } from '../../database/member-rows/match-members.js';
@@ -86,7 +85,7 @@ export async function planRestore(
 ): Promise<RestorePlan> {
   const executor = executorOn(connection, options);
   const histories = await migrationHistories(executor);
-  await rejectOtherHistory(backup, APPLICATION, backup.header.schema.external, histories, versions);
+  rejectOtherHistory(backup, APPLICATION, backup.header.schema.external, histories, versions);
   rejectNewerFramework(backup, versions);
   const features = planFeatures(
     await new FeaturesTable(executor).schemas(),
@@ -95,7 +94,7 @@ export async function planRestore(
   const inBackup = new Map([[APPLICATION, backup.header.schema.external]]);
   for (const { name } of features.dropped) inBackup.set(name, 0);
   for (const { name, version } of features.restored) {
-    await rejectOtherHistory(backup, name, version, histories, versions);
+    rejectOtherHistory(backup, name, version, histories, versions);
     inBackup.set(name, version);
   }
   const local = new Map(versions.features).set(APPLICATION, versions.external);
@@ -162,20 +161,21 @@ function tableNames(objects: readonly SchemaObject[]): string[] {
   return objects.filter(({ type }) => type === 'table').map(({ name }) => name);
 }
 
-async function rejectOtherHistory(
+function rejectOtherHistory(
   { header, histories, source }: InspectedBackup,
   owner: string,
   version: number,
   clusterHistories: ReadonlyMap<string, MigrationHistory>,
   { migrations }: ReleaseVersions,
-): Promise<void> {
+): void {
   const inCluster = clusterHistories.get(owner) ?? [];
   const applied = histories.get(owner)?.slice(0, version) ?? [];
   const name = owner === APPLICATION ? header.firstUpdate : undefined;
   if (name !== undefined && version > 0) applied[0] ??= { name, id: timestampOf(name) };
+  // Only this release's list can show that a function without an id has moved.
   const { index, movedTo } =
-    findMisplaced(withoutBuildDetails(applied), withoutBuildDetails(inCluster)) ??
-    (await findMisplacedIn(applied, migrations?.get(owner) ?? [])) ??
+    findMisplaced(applied, inCluster) ??
+    findMisplaced(applied, candidatesOf(migrations?.get(owner) ?? [])) ??
     {};
   if (index === undefined) return;
   const migration =

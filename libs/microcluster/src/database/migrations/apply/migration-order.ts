@@ -7,18 +7,16 @@ import {
   checksumOf,
   identityOf,
   identitySchema,
-  isMigrationClass,
   sourceOf,
   timestampOf,
   withoutSuffixes,
   type MigrationIdentity,
 } from '../../../settings/migration-identity.js';
-import { withoutMark } from '../../../settings/migration-marks.js';
 import type { ExternalUpdate, SqlExecutor } from '../../../settings/schema-update.js';
 import { hasTable } from '../../sql/has-table.js';
 import { APPLICATION } from '../../tables/compatibility-table.js';
 import { FeaturesTable } from '../../tables/features-table.js';
-import { probeStatements } from './migration-statements.js';
+import { hasOwnString, isDistinct } from './migration-source.js';
 
 /**
  * The application's records. A feature's are in its row of `core_feature_schemas`. Go members do not use this table. It
@@ -31,20 +29,15 @@ const rowSchema = z.object({
   identity: z.string().nullish(),
 });
 
-/** Names that many migrations have, or that a minifier assigns. Bundlers append a suffix such as `$1`. */
-const GENERIC_NAME = /^(?:.{0,2}|default|migrate|migration)(?:\$\d+)?$/;
-
-/** A string literal, a word or a symbol of JavaScript. */
-const TOKEN = /(["'`])(?:\\.|(?!\1)[^\\])*\1|[\w$]+|\S/gs;
-
-/** An applied migration that is not in its place, and its index in the list if the list has it. */
-export interface Misplaced {
-  readonly index: number;
-  readonly movedTo: number | undefined;
-}
+/** Names that many migrations have, or that a minifier assigns. */
+const GENERIC_NAME = /^(?:.{0,2}|default|migrate|migration)$/;
 
 /** Migrations in order. The entry of a migration without a record is `undefined`. */
 export type MigrationHistory = readonly (MigrationIdentity | undefined)[];
+
+/** A migration of this release, which has its source text, or the record of one. */
+type Candidate = MigrationIdentity & { readonly source?: string };
+type Candidates = readonly (Candidate | undefined)[];
 
 /** The records of the application and of each feature, by owner. */
 export async function migrationHistories(
@@ -83,30 +76,59 @@ function isNumbered(name: string, list: MigrationHistory): boolean {
   );
 }
 
-/** The index in `list` of the applied migration at `index`, or `undefined` if nothing identifies it. */
-function locate(
-  applied: MigrationHistory,
-  index: number,
-  list: MigrationHistory,
-): number | undefined {
-  const record = applied[index];
-  const own = list[index];
-  // The code outranks a function's name if that has changed, or may only state a position.
+/** A release's migrations, for a comparison with records. */
+export function candidatesOf(migrations: readonly ExternalUpdate[]): Candidate[] {
+  return migrations.map((migration) => {
+    const source = sourceOf(migration);
+    return { ...identityOf(migration), checksum: checksumOf(source), source };
+  });
+}
+
+function hasId(record: MigrationIdentity, other?: MigrationIdentity): boolean {
+  return record.id !== undefined && record.id === other?.id;
+}
+
+function hasName(record: MigrationIdentity, other?: MigrationIdentity): boolean {
+  const name = withoutSuffixes(record.name);
+  return name === withoutSuffixes(other?.name ?? '') && !GENERIC_NAME.test(name);
+}
+
+function hasCode({ code, checksum }: MigrationIdentity, other?: MigrationIdentity): boolean {
+  const value = code ?? checksum;
+  return value !== undefined && (value === other?.code || value === other?.checksum);
+}
+
+/** The index in `list` that best matches the applied migration at `index`. A match may be an accident of the build. */
+function locate(applied: MigrationHistory, index: number, list: Candidates): number | undefined {
+  const [record, own] = [applied[index], list[index]];
+  if (record === undefined) return undefined;
+  // The source text outranks a function's name if that has changed, or may only state a position.
   const trustsName =
-    own?.id !== undefined || (own?.name === record?.name && !isNumbered(own?.name ?? '', list));
-  const code = ['statements', 'checksum'] as const;
-  const keys = trustsName ? (['name', ...code] as const) : ([...code, 'name'] as const);
-  for (const key of ['id', ...keys] as const) {
-    const value = record?.[key];
-    if (value === undefined || (key === 'name' && GENERIC_NAME.test(value))) continue;
+    own?.id !== undefined || (hasName(record, own) && !isNumbered(own?.name ?? '', list));
+  for (const matches of trustsName ? [hasId, hasName, hasCode] : [hasId, hasCode, hasName]) {
     // A value that several migrations share identifies none of them, as with the closures of one factory.
-    if (applied.filter((it) => it?.[key] === value).length > 1) continue;
+    if (applied.filter((it) => matches(record, it)).length > 1) continue;
     const found = list.flatMap((it, at) =>
-      it?.[key] === value && !haveDifferentIds(it, record) ? [at] : [],
+      matches(record, it) && !haveDifferentIds(it, record) ? [at] : [],
     );
     if (found.length === 1 || (found.length > 1 && !found.includes(index))) return found[0];
   }
   return undefined;
+}
+
+/** Whether `record` describes `target`, and cannot describe another build of `own`, which is in the record's place. */
+function provesMove(record: MigrationIdentity, own: Candidate, target: Candidate): boolean {
+  if (hasId(record, target)) return true;
+  // Other records may come from several builds, so their names and checksums prove nothing.
+  if (own.source === undefined || target.source === undefined) return false;
+  // A bundler numbers or prefixes a name that several modules declare. Large minified bundles have names of 3 letters.
+  const stem = ({ name }: MigrationIdentity): string => name.replace(/\$?\d+$/, '');
+  const isOwnName = record.name.length <= 3 || stem(own).endsWith(stem(record));
+  if (hasName(record, target) && !isOwnName) return true;
+  if (!hasCode(record, target)) return false;
+  // A build adds no id, so the author has changed the migration in this place.
+  const differs = record.id === undefined && own.id !== undefined ? hasOwnString : isDistinct;
+  return differs(target.source, own.source);
 }
 
 /**
@@ -115,88 +137,25 @@ function locate(
  */
 export function findMisplaced(
   applied: MigrationHistory,
-  list: MigrationHistory,
-): Misplaced | undefined {
-  const misplaced = applied.slice(0, list.length).flatMap((record, index) => {
-    const movedTo = locate(applied, index, list);
-    const isInPlace = (movedTo ?? index) === index && !haveDifferentIds(record, list[index]);
-    return isInPlace ? [] : [{ index, movedTo }];
-  });
-  const isExchange = misplaced.every(({ index }) => misplaced.some((it) => it.movedTo === index));
-  return isExchange ? undefined : misplaced[0];
-}
-
-/** Like {@link findMisplaced}, for a release's migrations. The result does not depend on how the release was built. */
-export async function findMisplacedIn(
-  stored: MigrationHistory,
-  migrations: readonly ExternalUpdate[],
-): Promise<Misplaced | undefined> {
-  const list = migrations.map(identityOf);
-  const applied = inThisBuild(stored, migrations);
-  const unmarked = migrations.map(withoutMark);
-  const probe = async (at: number): Promise<string | undefined> => {
-    const [migration, own] = [unmarked[at], list[at]];
-    if (migration === undefined || own === undefined || isMigrationClass(migration)) return;
-    own.statements = await probeStatements(migration);
-    return own.statements;
-  };
-  const pending = [...list.keys()].slice(applied.length);
-  const positions = applied.map((_, index) => locate(applied, index, list));
-  for (const [index, migration] of migrations.entries()) {
-    const [record, position] = [applied[index], positions[index]];
-    if (record?.statements === undefined) continue;
-    // Call migrations only in doubt. Code with neither a name nor a string may match by the accident of a build.
-    const isDistinctive = !GENERIC_NAME.test(record.name) || /["'`]/.test(sourceOf(migration));
-    if (position === index && isDistinctive) continue;
-    const moved = position === undefined || position === index ? [] : [position];
-    let isSuspect = moved.length > 0;
-    for (const at of [...moved, ...pending]) {
-      if ((await probe(at)) === record.statements) isSuspect = true;
-    }
-    if (isSuspect) await probe(index);
+  list: Candidates,
+): { readonly index: number; readonly movedTo: number | undefined } | undefined {
+  const positions = applied.slice(0, list.length).map((_, index) => locate(applied, index, list));
+  for (const [index, movedTo] of positions.entries()) {
+    const [record, own, target] = [applied[index], list[index], list[movedTo ?? index]];
+    if (!record || !own || !target || isInCycle(positions, index)) continue;
+    const hasMoved = movedTo !== undefined && provesMove(record, own, target);
+    if (hasMoved || haveDifferentIds(record, own)) return { index, movedTo };
   }
-  return findMisplaced(applied, list);
+  return undefined;
 }
 
-/**
- * Translates the records to the names that this build has chosen. Release 0.6 includes a bundler's suffixes in the name
- * and the checksum. Its records have no `statements` that could settle a doubt, so a migration stays in its place if
- * only generated names distinguish it from the recorded code.
- */
-function inThisBuild(
-  records: MigrationHistory,
-  migrations: readonly ExternalUpdate[],
-): MigrationHistory {
-  const sources = new Map<string | undefined, string>();
-  const plain = migrations.map(sourceOf).map((source) => {
-    const text = withoutSuffixes(source);
-    sources.set(checksumOf(source), text).set(checksumOf(text), text);
-    return text;
-  });
-  return records.map((record, index) => {
-    if (record === undefined) return undefined;
-    const [name, own] = [withoutSuffixes(record.name), plain[index] ?? ''];
-    const recorded = record.checksum && sources.get(record.checksum);
-    if (!recorded) return { ...record, name };
-    const isOwn = record.statements === undefined && differInGeneratedNames(own, recorded);
-    return { ...record, name, checksum: checksumOf(isOwn ? own : recorded) };
-  });
-}
-
-/** Whether two source texts differ only in names that a minifier, or the import of a default export, has produced. */
-function differInGeneratedNames(one: string, other: string): boolean {
-  const tokensOf = (source: string): string[] => source.match(TOKEN) ?? [];
-  const isGenerated = (token: string): boolean => /^[a-z_$][\w$]?$|^\w+_default$/i.test(token);
-  const [left, right] = [tokensOf(one), tokensOf(other)];
-  return (
-    left.length === right.length &&
-    left.every((it, at) => it === right[at] || isGenerated(it) || isGenerated(right[at] ?? ''))
-  );
-}
-
-/** The records without what depends on the build, for a comparison with the records of another build. */
-export function withoutBuildDetails(records: MigrationHistory): MigrationHistory {
-  return records.map((it) => it && { ...it, name: withoutSuffixes(it.name), checksum: undefined });
+/** Whether the migration at `index` has kept its position, or has exchanged it with other applied migrations. */
+function isInCycle(positions: readonly (number | undefined)[], index: number): boolean {
+  const visited = new Set<number>();
+  for (let at = positions[index]; at !== undefined && !visited.has(at); at = positions[at]) {
+    visited.add(at);
+  }
+  return visited.has(index);
 }
 
 /**
@@ -204,20 +163,16 @@ export function withoutBuildDetails(records: MigrationHistory): MigrationHistory
  * describing what has run, unless the migration has gained an id, or has a new name with the same id.
  *
  * @param applied the records before the pending migrations ran
- * @param statements the checksums of the statements that those migrations have run, by version
  */
 export function updatedHistory(
   applied: MigrationHistory,
   migrations: readonly ExternalUpdate[],
   count: number = migrations.length,
-  statements: ReadonlyMap<number, string | undefined> = new Map(),
 ): MigrationIdentity[] {
   const list = migrations.map(identityOf);
   return list.slice(0, count).map((own, index) => {
     const record = applied[index];
-    if (record === undefined) {
-      return own.id === undefined ? { ...own, statements: statements.get(index + 1) } : own;
-    }
+    if (record === undefined) return own;
     const isRenamed = own.id !== undefined && (own.id !== record.id || own.name !== record.name);
     return isRenamed && (locate(applied, index, list) ?? index) === index ? own : record;
   });

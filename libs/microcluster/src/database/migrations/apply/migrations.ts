@@ -9,11 +9,7 @@ import type { Type } from '@nestjs/common';
 import { isDatabaseFullError } from '../../../errors/database-full.js';
 import type { Feature } from '../../../settings/features.js';
 import { declarationOf } from '../../../settings/migration-declarations.js';
-import {
-  identityOf,
-  isMigrationClass,
-  migrationName,
-} from '../../../settings/migration-identity.js';
+import { isMigrationClass, migrationName } from '../../../settings/migration-identity.js';
 import { kindOf } from '../../../settings/migration-marks.js';
 import type { ExternalUpdate, SqlExecutor } from '../../../settings/schema-update.js';
 import { breakingChanges } from '../expand-check/breaking-changes.js';
@@ -35,12 +31,12 @@ import { FeaturesTable, type StoredFeature } from '../../tables/features-table.j
 import { readSchemaVersions, recordSchemaVersion } from '../../tables/schema-versions.js';
 import { INTERNAL_MIGRATIONS, requireMigratable } from './core-schema.js';
 import { MigrationHooks } from './migration-hooks.js';
-import { OpeningStatements } from './migration-statements.js';
 import { withoutSchemaGuard } from './schema-guard.js';
 import type { OwnerVersions } from './schema-state.js';
 import { SchemaUpdateError } from './schema-update-error.js';
 import {
-  findMisplacedIn,
+  candidatesOf,
+  findMisplaced,
   migrationHistory,
   recordHistory,
   updatedHistory,
@@ -160,19 +156,19 @@ function isRecorded(history: MigrationHistory, migrations: readonly ExternalUpda
 }
 
 /** @throws SchemaUpdateError if the records of the applied migrations show that one would run twice or never */
-export async function rejectMisplaced(
+export function rejectMisplaced(
   owner: string,
   applied: MigrationHistory,
   migrations: readonly ExternalUpdate[],
-): Promise<void> {
-  const { index, movedTo } = (await findMisplacedIn(applied, migrations)) ?? {};
+): void {
+  const list = candidatesOf(migrations);
+  const { index, movedTo } = findMisplaced(applied, list) ?? {};
   if (index === undefined) return;
-  const list = migrations.map(identityOf);
   const [recorded, own] = [applied, list].map((it) => it[index]?.name || 'an unnamed function');
   const advice =
     movedTo === undefined
       ? `If both are the same migration, keep its name with namedMigration('${recorded}', migration). Also check that this is not the state directory of another application`
-      : `The applied migration is now migration ${movedTo + 1}. If that one only has the same name, code or SQL, change what they share`;
+      : `The applied migration is now migration ${movedTo + 1}. If that one only has the same name or code, rename or rewrite it`;
   const reason = `the database has ${recorded} as migration ${index + 1}, but this release has ${own}. ${ORDER_ADVICE}. ${advice}`;
   throw SchemaUpdateError.failed('external', index + 1, ownerLabel(owner), new Error(reason));
 }
@@ -211,7 +207,7 @@ async function applyFeatures(
   const applied = [];
   for (const feature of features) {
     const stored = schemas.find(({ name }) => name === feature.name);
-    await rejectMisplaced(feature.name, stored?.history ?? [], feature.migrations);
+    rejectMisplaced(feature.name, stored?.history ?? [], feature.migrations);
     if (isStored(feature, schemas)) continue;
     applied.push(...(await applyFeature(run, feature, stored)));
   }
@@ -241,15 +237,14 @@ async function applyFeature(
   if (applied > migrations.length) return [];
   await new DatabaseEpoch(session).create();
   const before = await tableNames(session);
-  const statements = new Map<number, string | undefined>();
-  for (const pending of missing) statements.set(pending.version, await applyOne(run, pending));
+  for (const pending of missing) await applyOne(run, pending);
   await new FeaturesTable(session).storeSchema({
     name,
     version: applied + missing.length,
     tables: (await tableNames(session)).filter((it) => owned.includes(it) || !before.includes(it)),
     restore,
     excludeFromBackup: [...excludeFromBackup],
-    history: updatedHistory(history, migrations, applied + missing.length, statements),
+    history: updatedHistory(history, migrations, applied + missing.length),
   });
   return missing.map(({ version }) => ({ name, version }));
 }
@@ -273,16 +268,15 @@ async function applyApplication(
   const { external: applied } = await readSchemaVersions(session);
   const missing = await missingMigrations(run, APPLICATION, migrations, applied);
   const history = (await migrationHistory(session)).slice(0, applied);
-  await rejectMisplaced(APPLICATION, history, migrations);
-  const statements = new Map<number, string | undefined>();
+  rejectMisplaced(APPLICATION, history, migrations);
   for (const pending of missing) {
-    statements.set(pending.version, await applyOne(run, pending));
+    await applyOne(run, pending);
     const record = () => recordSchemaVersion(session, 'external', pending.version, now);
     await (kindOf(pending.migration) === 'expand' ? withoutSchemaGuard(session, record) : record());
   }
   await recordHistory(
     session,
-    updatedHistory(history, migrations, applied + missing.length, statements),
+    updatedHistory(history, migrations, applied + missing.length),
     history,
   );
   return missing.map(({ version }) => version);
@@ -312,24 +306,14 @@ async function missingMigrations(
     .slice(applied, upTo === undefined ? undefined : (upTo.get(owner) ?? 0));
 }
 
-/** @returns the checksum of a function's opening statements */
-async function applyOne(run: Run, pending: PendingMigration): Promise<string | undefined> {
+async function applyOne(run: Run, pending: PendingMigration): Promise<void> {
   const { session, observe } = run;
   const { owner, version, migration } = pending;
   const label = [ownerLabel(owner), migration.name].filter((part) => part !== '').join(', ');
-  let statements: string | undefined;
-  const apply = (): Promise<void> =>
-    observe(pending, async () => {
-      const opening = new OpeningStatements();
-      await execute(migration, opening.observe(session));
-      statements = opening.checksum;
-    });
+  const apply = (): Promise<void> => observe(pending, () => execute(migration, session));
   await run.hooks.begin();
   try {
-    if (kindOf(migration) !== 'expand') {
-      await run.guarded(apply);
-      return statements;
-    }
+    if (kindOf(migration) !== 'expand') return await run.guarded(apply);
     const accepted = declarationOf(migration, 'acceptedConstraints');
     const before = await readSchemaSnapshot(session, run.schema);
     let falseClaim: string | undefined;
@@ -349,7 +333,6 @@ async function applyOne(run: Run, pending: PendingMigration): Promise<string | u
     } else {
       run.falseClaims.push(`Migration ${version} (${label}): ${falseClaim}`);
     }
-    return statements;
   } catch (cause) {
     throw SchemaUpdateError.failed('external', version, label, cause);
   }
