@@ -35,7 +35,7 @@ import {
 import type { PortedFrom } from './ported/ported-from.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryCalls, type RetryCallOptions } from './retry-calls.js';
-import { AmbientTransactionManager } from './ambient-transaction-manager.js';
+import { IncrementManager } from './exact/increment-manager.js';
 import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
 import { withoutAmbientTransaction, ambientLevel } from './transaction-scope.js';
 
@@ -311,7 +311,7 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   override createEntityManager(queryRunner?: QueryRunner): EntityManager {
-    return new AmbientTransactionManager(this, queryRunner);
+    return new IncrementManager(this, queryRunner);
   }
 
   /**

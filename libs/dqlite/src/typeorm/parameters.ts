@@ -23,6 +23,16 @@ export class PreparedValue {
   constructor(readonly value: unknown) {}
 }
 
+/** A value of a key, which keeps its text if a row already has that text, and otherwise gets its stored form. */
+export class KeyValue {
+  /** @param lookup a query for the key that equals its only parameter */
+  constructor(
+    readonly lookup: string,
+    readonly text: string,
+    readonly stored: string,
+  ) {}
+}
+
 /**
  * Parses the parameters of one statement. Booleans become 0 and 1, dates become UTC strings with milliseconds
  * (`2026-01-31 12:00:00.000`), and byte arrays become Buffers.
@@ -58,6 +68,7 @@ function toSqlParameter(value: unknown, index: number): SqlParameter {
 
 function toSqlObject(value: unknown, index: number): SqlParameter {
   if (value instanceof InvalidValue) throw invalid(index, value.reason);
+  if (value instanceof KeyValue) return value.text;
   if (Buffer.isBuffer(value)) return value;
   if (value instanceof Uint8Array) {
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength);

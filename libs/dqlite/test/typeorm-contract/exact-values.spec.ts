@@ -6,9 +6,11 @@ import {
   Column,
   Entity,
   In,
+  Index,
   IsNull,
   LessThan,
   LessThanOrEqual,
+  ManyToOne,
   MoreThan,
   MoreThanOrEqual,
   Not,
@@ -21,6 +23,7 @@ import {
   ViewEntity,
 } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { parameterizedSql } from '../../src/typeorm/compat/display-sql.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { formatDecimal } from '../../src/typeorm/ported/decimal.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -40,7 +43,7 @@ class Item {
   @Column('integer', { nullable }) size!: number;
   @Column({ type: Number, nullable }) count!: number;
   @Column('varchar', { length: 3, nullable }) label!: string;
-  @Column({ type: Date, nullable }) at!: Date;
+  @Index() @Column({ type: Date, nullable }) at!: Date;
   @Column('timestamp', { nullable }) stamp!: Date;
   @Column('date', { nullable }) day!: string;
   @Column('date', { utc: true, nullable }) utcDay!: string;
@@ -52,6 +55,20 @@ class Note {
   @PrimaryColumn('integer') id!: number;
   @Column('text') text!: string;
   @UpdateDateColumn() updated!: Date;
+}
+
+@Entity('shift')
+class Shift {
+  @PrimaryColumn('date') day!: string;
+  @Column('text', { nullable }) name!: string;
+}
+
+@Entity('task')
+@Index(['due'], { unique: true })
+class Task {
+  @PrimaryColumn('integer') id!: number;
+  @ManyToOne(() => Shift) shift!: Shift;
+  @Column('date', { nullable }) due!: string;
 }
 
 @ViewEntity('recent', { expression: 'SELECT id, at AS time, date(at) AS day FROM item' })
@@ -88,18 +105,22 @@ const WRITES: [string, unknown, unknown][] = [
   ['count', 1.5, /whole number.*'double'/],
   ['count', '1.5', /whole number/],
   ['count', '2.0', 2],
+  ['price', '1,50', /needs a number/],
+  ['size', 'abc', /needs a number/],
   ['label', 'longer than declared', 'longer than declared'],
   ...['at', 'stamp'].flatMap((name): [string, unknown, unknown][] => [
     [name, '2026-01-31T12:00:00.000Z', NOON],
     [name, '2026-01-31T17:30+05:30', NOON],
-    [name, '2026-01-31 07:00:00.5', new Date(NOON.getTime() + 500)],
+    [name, '2026-01-31 12:00:00 GMT', NOON],
+    [name, 'Feb 30, 2026', /a valid date/],
+    [name, '2026-02-30 12:00:00 GMT', /a valid date/],
+    [name, '2026-01-31T07:00:00.5', new Date(NOON.getTime() + 500)],
     [name, 'Sat, 31 Jan 2026 12:00:00 GMT', NOON],
     [name, '2026-02-31T12:00:00Z', /a valid date/],
     [name, '03/01/2026', /a valid date/],
     [name, new Date('+012026-01-31T12:00:00Z'), /year/],
   ]),
   ['at', '2026-01-31', new Date('2026-01-31T00:00Z')],
-  ['stamp', '2026-01-31', new Date('2026-01-31T05:00Z')],
   ['day', '2026-01-31T23:00:00.000Z', '2026-01-31'],
   ['day', '2026-1-5', '2026-01-05'],
   ['day', new Date('2026-02-01T01:00Z'), '2026-01-31'],
@@ -114,6 +135,9 @@ const INCREMENTS: [string, unknown, number | string, unknown][] = [
   ['price', 0.3, -0.1, 0.2],
   ['price', 1 / 3, 1, 1 / 3 + 1],
   ['price', 1, 1 / 3, 1 / 3 + 1],
+  ['balance', 1000, 8.38271195459306, 1000 + 8.38271195459306],
+  ['balance', 0.233072624650352, 100, 0.233072624650352 + 100],
+  ['balance', 0.233072624650352, '100', /15 significant digits/],
   ['price', null, 1, null],
   ['price', 2 ** 53, 1, /declare the property as bigint/],
   ['balance', '0.000000000000000001', '0.000000000000000002', 3e-18],
@@ -143,7 +167,7 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
   let items: Repository<ObjectLiteral>;
 
   beforeAll(async () => {
-    source = await databases.open({ entities: [Item, Note, Recent] });
+    source = await databases.open({ entities: [Item, Note, Shift, Task, Recent] });
     items = source.getRepository(Item);
   });
   beforeEach(() => items.clear());
@@ -207,9 +231,28 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
       () => items.insert({ id: 2, balance: () => `'${LONG}'` }),
       () => items.delete({ balance: LONG }),
       () => find({ balance: Not(In(['1', LONG])) }),
-      () => where('i.balance >= :limit', { limit: LONG }),
+      () => where('i.balance = :limit', { limit: LONG }),
     ])
       await expect(statement()).rejects.toThrow('15 significant digits');
+  });
+
+  it('compares with a bound that has too many digits', async () => {
+    await items.insert([-1 / 3, 0, 1 / 3].map((balance, id) => ({ id, balance })));
+    for (const [limit, above] of [
+      ['0.33333333333333330001', []],
+      ['0.33333333333333329999', [2]],
+      ['-0.33333333333333329999', [1, 2]],
+      ['-0.33333333333333330001', [0, 1, 2]],
+      ['1e-400', [2]],
+    ] as const) {
+      expect(await find({ balance: MoreThan(limit) }), limit).toEqual(above);
+      expect(await where('i.balance >= :limit', { limit }), limit).toEqual(above);
+    }
+  });
+
+  it('keeps the parameters of a find serializable', () => {
+    const query = items.createQueryBuilder().where({ serial: '9007199254740993' });
+    expect(JSON.stringify(query.getQueryAndParameters()[1])).toBe('["9007199254740993"]');
   });
 
   it.each(INCREMENTS)('adds to %s = %s the value %s', async (name, value, step, expected) => {
@@ -277,7 +320,8 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
       '2026-01-31T12:00:00.000Z',
       '2026-01-31T13:00:00+01:00',
       '2026-01-31T07:00',
-      '2026-01-31 07:00:00',
+      '2026-01-31 12:00:00.000Z',
+      '1769860800',
     ])('compares the instant of %s', async (t) => {
       for (const [operator, sql, ids] of [
         [t, '= :t', [2, 3]],
@@ -289,6 +333,7 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
         [MoreThan(t), '> :t', [4]],
         [MoreThanOrEqual(t), '>= :t', [2, 3, 4]],
         [Between(t, t), 'BETWEEN :t AND :t', [2, 3]],
+        [Not(Between(t, t)), 'NOT BETWEEN :t AND :t', [1, 4]],
       ] as const) {
         const parameters = { t, list: [t] };
         expect(await find({ [name]: operator }), sql).toEqual(ids);
@@ -298,6 +343,11 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
       expect(await where(`:t = i.${name}`, { t })).toEqual([2, 3]);
       expect(await where(`:t > i.${name}`, { t })).toEqual([1]);
       expect(await where(`(i.${name}, i.id) > (:t, 3)`, { t })).toEqual([4]);
+      expect(await where(`(i.${name}, i.id) > (:t, 2)`, { t })).toEqual([3, 4]);
+      expect(await where(`(1, i.${name}, i.id) < (1, :t, 3)`, { t })).toEqual([1, 2]);
+      expect(await where(`i.${name} IS :t`, { t })).toEqual([2, 3]);
+      expect(await where(`:t BETWEEN i.${name} AND i.${name}`, { t })).toEqual([2, 3]);
+      expect(await where(`datetime(i.${name}) < :t`, { t })).toEqual([1]);
       expect(await where(`:t < (SELECT min(${name}) FROM item)`, { t })).toEqual([]);
       expect(await where(`coalesce(i.${name}, i.${name}) > :t`, { t })).toEqual([4]);
       expect(await items.delete({ [name]: LessThan(t) })).toMatchObject({ affected: 1 });
@@ -306,8 +356,37 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
     it('reads a literal and the stored text as UTC', async () => {
       expect(await where(`i.${name} > '2026-01-31T12:00:00Z'`)).toEqual([4]);
       expect(await where(`i.${name} = '2026-01-31 12:00:00'`)).toEqual([2, 3]);
-      expect(await where(`i.${name} > :t`, { t: '2026-01-31 12:00:00.000' })).toEqual([4]);
+      for (const t of ['2026-01-31 12:00:00.000', '2026-01-31 12:00:00', '2026-01-31 12:00'])
+        expect(await where(`i.${name} > :t`, { t })).toEqual([4]);
       expect(await where(`i.${name} != '' AND i.${name} LIKE :t`, { t: '%.001' })).toEqual([4]);
+    });
+
+    it('accepts a bound that is not a time', async () => {
+      expect(await where(`:t = '' OR i.${name} >= :t`, { t: '' })).toHaveLength(4);
+      expect(await where(`i.${name} >= :t`, { t: '2026-01' })).toHaveLength(4);
+      expect(await find({ [name]: Between('2026-01', '2026-02-31') })).toHaveLength(4);
+      expect(await where(`i.${name} < :t`, { t: '2025-11-31 23:59:59' })).toEqual([]);
+    });
+
+    it.each([
+      ['2026-01-31T08:00:00.000Z', '2026-01-31T12:00:00.000Z', '2026-01-31T15:00:00.000Z'],
+      ['2026-01-31 08:00:00.000', '2026-01-31T12:00:00Z', '2026-01-31 15:00:00'],
+      ['2026-01-31 22:00:00-05:00', '2026-01-31 23:00:00-05:00', '2026-01-31 23:30:00-05:00'],
+      ['2026-02-01T01:00:00+09:00', '2026-02-01T02:00:00+09:00', '2026-02-01T03:00:00+09:00'],
+      ['2026-01-31 12:00:00.123', '2026-01-31 12:00:00.123456789', '2026-01-31 12:00:00.123999'],
+      ['1769846400', '1769860800', '1769860801'],
+    ])('compares rows that SQL has stored as %s, %s and %s', async (...times) => {
+      await items.clear();
+      await source.query(`INSERT INTO item (id, ${name}) VALUES (1, ?), (2, ?), (3, ?)`, times);
+      const [, t] = times;
+      expect(await where(`i.${name} > :t`, { t })).toEqual([3]);
+      expect(await where(`i.${name} <= :t`, { t })).toEqual([1, 2]);
+      expect(await where(`i.${name} >= '${t}'`)).toEqual([2, 3]);
+      expect(await where(`i.${name} = :t`, { t })).toEqual([2]);
+      if (!t.endsWith('Z')) return;
+      expect(await find({ [name]: LessThan(NOON) })).toEqual([1]);
+      expect(await find({ [name]: Between(NOON, NOON) })).toEqual([2]);
+      expect(await find({ [name]: NOON })).toEqual([2]);
     });
 
     it('compares a time beyond the stored years, and rejects an invalid one', async () => {
@@ -315,6 +394,58 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
       await expect(find({ [name]: MoreThan('yesterday') })).rejects.toThrow('a valid date');
       await expect(where(`i.${name} < :t`, { t: '31.01.2026' })).rejects.toThrow('a valid date');
     });
+  });
+
+  it("reads the text of datetime('now') as UTC in a find and in an assignment", async () => {
+    const t = '2026-01-31 12:00:00';
+    await items.insert({ id: 1, at: t });
+    expect(await read('at')).toEqual(new Date('2026-01-31T17:00Z'));
+    expect(await items.delete({ at: LessThanOrEqual(t) })).toMatchObject({ affected: 0 });
+    await items
+      .createQueryBuilder()
+      .update({ at: () => ':t' })
+      .setParameters({ t })
+      .execute();
+    expect(await read('at')).toEqual(NOON);
+  });
+
+  it('searches and sorts a range of times with its index', async () => {
+    for (const at of [LessThan(NOON), Between(NOON, NOON)]) {
+      const query = items.createQueryBuilder('i').where({ at }).orderBy('i.at', 'DESC');
+      const { sql, values } = parameterizedSql(...query.getQueryAndParameters());
+      const plan = JSON.stringify(await source.query(`EXPLAIN QUERY PLAN ${sql}`, [...values]));
+      expect(plan).toMatch(/SEARCH i USING INDEX \w+ \([^)]*at<\?/);
+      expect(plan).not.toMatch(/SCAN|TEMP B-TREE/);
+    }
+  });
+
+  it('finds a day that an earlier release stored with a time', async () => {
+    const t = '2026-01-31T10:00:00.000Z';
+    await source.query("INSERT INTO item (id, day) VALUES (1, ?), (2, '2026-02-01')", [t]);
+    expect(await find({ day: Between('2026-01-31T00:00Z', '2026-01-31T23:59Z') })).toEqual([1]);
+    expect(await find({ day: MoreThan('2026-01-31') })).toEqual([2]);
+    expect(await find({ day: Between('2026-02-01', '2026-02-31') })).toEqual([2]);
+    expect(await where('(i.day, i.id) > (:t, 1)', { t })).toEqual([2]);
+    expect(await where(':t BETWEEN i.day AND i.day', { t })).toEqual([1]);
+  });
+
+  it('keeps the time in a day that is a stored key, and drops it from a new key', async () => {
+    const [shifts, tasks] = [source.getRepository(Shift), source.getRepository(Task)];
+    const [old, added] = ['2026-01-31T10:00:00.000Z', '2026-02-01T10:00:00.000Z'];
+    await source.query('INSERT INTO shift (day) VALUES (?)', [old]);
+    await shifts.upsert(
+      [old, added].map((day) => ({ day, name: 'new' })),
+      ['day'],
+    );
+    const stored = await shifts.find({ order: { day: 'ASC' } });
+    expect(stored).toEqual([old, '2026-02-01'].map((day) => ({ day, name: 'new' })));
+    for (const day of [old, added, old]) await tasks.save({ id: 1, shift: { day } });
+    expect(await tasks.countBy({ shift: { day: old } })).toBe(1);
+    await source.query('UPDATE task SET due = ?', [old]);
+    await source.batch([
+      tasks.createQueryBuilder().insert().values({ id: 2, due: old }).orIgnore(),
+    ]);
+    expect(await tasks.count()).toBe(1);
   });
 
   it('compares a Date with the day or the time of day', async () => {
@@ -337,6 +468,17 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
     expect(await notes.countBy({ updated: MoreThan(old.updated) })).toBe(1);
   });
 
+  it('keeps the update date of an unchanged row with skipUpdateIfNoValuesChanged', async () => {
+    const notes = source.getRepository(Note);
+    const old = { id: 1, text: 'old', updated: new Date(0) };
+    const options = { conflictPaths: ['id'], skipUpdateIfNoValuesChanged: true };
+    await notes.upsert({ ...old }, ['id']);
+    await notes.upsert({ id: 1, text: 'old' }, options);
+    expect(await notes.find()).toEqual([old]);
+    await notes.upsert({ id: 1, text: 'new' }, options);
+    expect(await notes.countBy({ updated: MoreThan(old.updated) })).toBe(1);
+  });
+
   it('searches all dimensions of an array', async () => {
     await items.insert({
       id: 1,
@@ -348,12 +490,14 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
     expect(await find({ prices: ArrayContains([2, 3]) })).toEqual([1]);
   });
 
-  it('follows a column through a view and a subquery, and leaves computed values alone', async () => {
+  it('follows a column through a view and a subquery', async () => {
     await items.insert({ id: 1, at: NOON });
     const recent = source.getRepository<ObjectLiteral>(Recent);
     const t = NOON.toISOString();
     expect(await recent.countBy({ time: t, day: '2026-01-31' })).toBe(1);
     expect(await recent.createQueryBuilder('r').where('r.time = :t', { t }).getCount()).toBe(1);
+    expect(await recent.countBy([{ day: NOON }, { day: MoreThanOrEqual(t) }])).toBe(1);
+    expect(await recent.countBy({ time: LessThanOrEqual(t), day: t })).toBe(1);
     const inner = items.createQueryBuilder('i').getQuery();
     const outer = source.createQueryBuilder().select('s.i_id').from(`(${inner})`, 's');
     expect(await outer.where('s.i_at = :t', { t }).getRawMany()).toEqual([{ i_id: 1 }]);

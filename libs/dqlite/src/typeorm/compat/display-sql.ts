@@ -4,7 +4,7 @@
  */
 import type { ObjectLiteral } from 'typeorm';
 import { copyParameter, copyParameters } from '../../values.js';
-import { formatUtc } from '../parameters.js';
+import { formatUtc, KeyValue } from '../parameters.js';
 import type { NamedStatement, RowConversion } from '../ported/ported-statements.js';
 import { sqlCache } from '../ported/sql-cache.js';
 import type { BuiltQuery, FollowedResult } from '../read-back.js';
@@ -77,6 +77,10 @@ export function displaySql(
 export function withPlaceholders({ sql, parameters, convertRow, original }: NamedStatement): Query {
   const values: unknown[] = [];
   const text = replaceNames(sql, parameters, (value) => {
+    if (value instanceof KeyValue) {
+      values.push(value.text, value.stored);
+      return `coalesce((${value.lookup}), ?)`;
+    }
     values.push(copyParameter(value));
     return '?';
   });
@@ -146,5 +150,6 @@ function replaceNames(
 
 function toDisplayValue(value: unknown): unknown {
   if (typeof value === 'boolean') return value ? 1 : 0;
+  if (value instanceof KeyValue) return value.text;
   return value instanceof Date && !Number.isNaN(value.getTime()) ? formatUtc(value) : value;
 }

@@ -1,4 +1,4 @@
-/** The INSERT builders for `portedFrom`. They take the branches that TypeORM takes for PostgreSQL and MySQL. */
+/** The INSERT builders for each database. Those for `portedFrom` take the branches that TypeORM takes for PostgreSQL and MySQL. */
 import type {
   EntityMetadata,
   InsertQueryBuilder,
@@ -12,12 +12,14 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
 import { isBigint } from '../column-types.js';
+import { isSetOnUpdate } from '../dialects/defaults.js';
 import type { Inserted } from '../insert-and-read.js';
 import type { InsertedValue } from '../inserted-keys.js';
 import { InvalidValue } from '../parameters.js';
 import { withDriverFields } from '../ported/driver-errors.js';
 import { portedFrom } from '../ported/ported-from.js';
 import {
+  changedDates,
   conflictColumns,
   mysqlConflictClause,
   postgresConflictClause,
@@ -35,8 +37,20 @@ export function createInsertBuilder<Entity extends ObjectLiteral>(
   source: QueryBuilder<Entity>,
 ): InsertQueryBuilder<Entity> {
   const from = portedFrom(source.dataSource);
-  if (from === undefined) return new DqliteInsertQueryBuilder(source);
+  if (from === undefined) return new SqliteInsertBuilder(source);
   return from === 'mysql' ? new MysqlInsertBuilder(source) : new PostgresInsertBuilder(source);
+}
+
+/** TypeORM ignores `skipUpdateIfNoValuesChanged` on SQLite, so the update would change the dates of an unchanged row. */
+class SqliteInsertBuilder<E extends ObjectLiteral> extends DqliteInsertQueryBuilder<E> {
+  protected override createWriteExpression(): string {
+    const sql = super.createWriteExpression();
+    const { onUpdate, onIgnore, mainAlias } = this.expressionMap;
+    const { overwrite = [], skipUpdateIfNoValuesChanged }: Upsert = onUpdate ?? {};
+    const isSkipped = skipUpdateIfNoValuesChanged && !onIgnore && overwrite.length > 0;
+    if (!isSkipped || !mainAlias?.hasMetadata) return sql;
+    return [sql, ...changedDates(overwrite, mainAlias.metadata, isSetOnUpdate)].join(', ');
+  }
 }
 
 abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsertQueryBuilder<E> {

@@ -26,8 +26,9 @@ function createType(column: ColumnMetadata): ExactType | undefined {
     name: `${entity.name}.${column.propertyPath}`,
     type: name,
   });
-  if (type === Date || type === 'datetime') return exactTimestamp(declare('datetime'), column);
-  if (type === 'date') return exactDate(declare(type), column);
+  if (type === Date || type === 'datetime')
+    return exactTimestamp(declare('datetime'), mappedType(column.type) !== undefined);
+  if (type === 'date') return exactDate(declare(type), column.utc, column);
   if (type === 'time') return exactTime(declare(type));
   if (type === 'decimal' || type === 'numeric') return exactDecimal(declare('decimal'), column);
   const name = typeof type === 'string' ? type : '';

@@ -4,16 +4,17 @@
  */
 import type { ValueType } from '../ported/value-type.js';
 
-/**
- * A table can have several forms of one value, because SQL also writes it: `CURRENT_TIMESTAMP` omits the milliseconds.
- * `operand()` returns the form that sorts last.
- */
+/** A table can have several forms of one value, because SQL also writes it: `CURRENT_TIMESTAMP` omits the milliseconds. */
 export interface ExactType extends ValueType {
-  /** The form of an operand that sorts first. */
+  /** The bound for `<` and `>=`, which no form of the operand precedes. */
   lowest(value: unknown): unknown;
-  /** All forms of an operand. The method is missing if there is only one. */
+  /** The bound for `>` and `<=`, which no form of the operand follows. */
+  highest(value: unknown): unknown;
+  /** The forms of an operand that an equality looks up. The method is missing if there is only one. */
   forms?(value: unknown): unknown[];
-  /** SQL for `previous + step` or `previous - step`, whose result as a float is `computed`. */
+  /** SQL that converts any stored form to the one that `operand()` returns. */
+  normalizedSql?(stored: string): string;
+  /** SQL for `previous + step` or `previous - step`, whose result as a float is `computed`. `amount` is the unconverted step. */
   readonly sumSql?: string;
   /** Converts a string in the application's SQL to the value that it means there. */
   literal?(text: string): unknown;
@@ -21,7 +22,12 @@ export interface ExactType extends ValueType {
   readonly preparesOperands?: boolean;
 }
 
-/** The types that the statement's pass derives for computed values are those of `portedFrom`, and do not apply. */
+/** The types that the statement's pass derives for computed numbers are those of `portedFrom`, and do not apply. */
 export function isExact(type: ValueType | undefined): type is ExactType {
   return type !== undefined && 'lowest' in type;
+}
+
+/** Whether other values lie between the bounds of an operand. ISO text sorts after all other times of its day. */
+export function hasWideBounds({ declaration }: ExactType): boolean {
+  return declaration.type === 'datetime';
 }

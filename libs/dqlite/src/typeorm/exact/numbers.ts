@@ -31,7 +31,7 @@ export function exactInteger(declaration: Declaration, column: ColumnMetadata): 
       const stored = exact(value);
       if (typeof stored === 'bigint')
         return BigInt.asIntN(64, stored) === stored ? readable.check(stored) : outOfRange;
-      if (typeof given !== 'number') return value;
+      if (typeof given !== 'number') return checkText(value, declaration, column);
       if (Math.abs(given) >= 2 ** 63) return outOfRange;
       if (fraction && given % 1) return fraction;
       // A property declared string may hold a 64-bit integer, which must be stored and compared as an integer.
@@ -48,7 +48,7 @@ export function exactInteger(declaration: Declaration, column: ColumnMetadata): 
         : '') +
       `ELSE ${value} END`,
   });
-  return { ...type, lowest: operand };
+  return { ...type, ...bounds(operand) };
 }
 
 export function exactDecimal(declaration: Declaration, column: ColumnMetadata): ExactType {
@@ -67,14 +67,42 @@ export function exactDecimal(declaration: Declaration, column: ColumnMetadata): 
   const type = valueType(declaration, {
     encode(value) {
       const stored = operand(value);
-      return typeof stored === 'bigint' ? readable.check(stored) : stored;
+      return typeof stored === 'bigint'
+        ? readable.check(stored)
+        : checkText(stored, declaration, column);
     },
     operand,
     encodeSql: ({ value }) =>
       `CASE ${readable.sql(value)}WHEN typeof(${value}) = 'real' AND abs(${value}) >= 9e15 THEN ${invalid} ELSE ${value} END`,
   });
   const sumSql = `CASE ${readable.sql('computed')}WHEN typeof(computed) != 'real' THEN computed ELSE ${roundedSumSql(column.scale, invalid)} END`;
-  return { ...type, lowest: operand, sumSql };
+  return { ...type, ...bounds(operand), sumSql };
+}
+
+/** SQLite stores other text as it is, and computes with its first digits. A transformer may intend that, to encrypt. */
+function checkText(value: unknown, declaration: Declaration, column: ColumnMetadata): unknown {
+  const isText = typeof value === 'string' && !column.transformer && !NUMERIC.test(value);
+  return isText ? needs(declaration, "a number, such as 1500 or '1.50'") : value;
+}
+
+/** No stored value equals a decimal with too many digits, so the floats next to it are exact bounds. */
+function bounds(operand: (value: unknown) => unknown): Pick<ExactType, 'lowest' | 'highest'> {
+  const bound = (value: unknown, direction: bigint): unknown => {
+    const exact = operand(value);
+    if (!(exact instanceof InvalidValue)) return exact;
+    const float = Number(value);
+    const [given, nearest] = [value, float].map((it) => parseDecimal(String(it)));
+    // There are integers between these floats.
+    if (!given || !nearest || (Math.abs(float) >= 2 ** 53 && Math.abs(float) <= 2 ** 63))
+      return exact;
+    const scale = Math.max(given.scale, nearest.scale);
+    if ((rescale(nearest, scale).units - rescale(given, scale).units) * direction > 0) return float;
+    const floats = Float64Array.of(float);
+    const bits = new BigInt64Array(floats.buffer);
+    bits[0] = (bits[0] ?? 0n) + (given.units < 0 ? -direction : direction);
+    return floats[0];
+  };
+  return { lowest: (value) => bound(value, 1n), highest: (value) => bound(value, -1n) };
 }
 
 /** @returns the value in a form that SQLite stores without rounding it, or an `InvalidValue` if there is none */
@@ -106,7 +134,8 @@ function readableInteger(
 
 /**
  * Rounds a sum to 15 digits of its largest term, which is exact if both terms end within those digits. Otherwise the sum
- * has lost digits. That is accepted beyond the declared scale, and for a term such as 1 / 3, which is no exact decimal.
+ * has lost digits. That is accepted beyond the declared scale, and for a term that is no exact decimal, such as 1 / 3.
+ * Any amount but a string may be such a term, even if it has few digits.
  */
 function roundedSumSql(scale: number | undefined, invalid: string): string {
   const exponent = "substr(printf('%.14e', max(abs(computed), abs(previous), abs(step))), 18)";
@@ -117,7 +146,7 @@ function roundedSumSql(scale: number | undefined, invalid: string): string {
   const isFloat = (term: string): string =>
     `typeof(${term}) = 'real' AND CAST(printf('%.${digits}g', ${term}) AS real) != ${term}`;
   const isBeyondScale = scale === undefined ? '' : `factor >= 1e${scale} OR `;
-  const isTolerated = `${isBeyondScale}step = 0 OR factor >= 1 AND (${isFloat('step')} OR ${isFloat('previous')} AND computed != previous)`;
+  const isTolerated = `${isBeyondScale}step = 0 OR factor >= 1 AND (typeof(amount) != 'text' OR ${isFloat('step')} OR ${isFloat('previous')} AND computed != previous)`;
   return (
     `(SELECT CASE WHEN factor >= 1 AND ${fits('previous')} AND ${fits('step')} THEN round(computed * factor) / factor ` +
     `WHEN ${isTolerated} THEN computed ELSE ${invalid} END FROM (SELECT ${factor} AS factor))`

@@ -1,6 +1,7 @@
 /** Converts the operands of a find operator. */
 import { FindOperator, In, Raw } from 'typeorm';
-import type { ExactType } from './exact-type.js';
+import { InvalidValue } from '../parameters.js';
+import { type ExactType, hasWideBounds } from './exact-type.js';
 
 /**
  * @param operator a comparison without a nested operator
@@ -18,12 +19,15 @@ export function exactOperator(
   const given: unknown[] = multipleParameters && Array.isArray(value) ? value : [value];
   const operands = given.flatMap((it, at) => {
     if (it === null || it === undefined) return [it];
-    const operand = column.preparesOperands ? column.prepare?.(it) : it;
+    const prepared = column.preparesOperands ? column.prepare?.(it) : it;
+    const operand = prepared instanceof InvalidValue ? it : prepared;
     if (/^(?:equal|not|in)$/.test(type))
-      return column.forms?.(operand) ?? [column.operand(operand, false)];
+      return column.forms?.(operand) ?? [withType(column.operand(operand, false), it)];
+    // `ExactWalker` rewrites the comparison, once for each statement.
+    if (hasWideBounds(column)) return [operand];
     const isLowest =
       type === 'between' ? at === 0 : type === 'lessThan' || type === 'moreThanOrEqual';
-    return [isLowest ? column.lowest(operand) : column.operand(operand, false)];
+    return [withType(isLowest ? column.lowest(operand) : column.highest(operand), it)];
   });
   if (operands.length === given.length) {
     if (operands.every((it, at) => it === given[at])) return operator;
@@ -38,4 +42,9 @@ export function exactOperator(
   // TypeORM would pass the operands of `Not(In())` to this function again.
   const list = operands.map(bind).join(', ');
   return Raw(() => `${path} NOT IN (${list})`);
+}
+
+/** Applications serialize a builder's parameters as JSON, so a string must not become a bigint. */
+function withType(converted: unknown, given: unknown): unknown {
+  return typeof converted === 'bigint' && typeof given === 'string' ? `${converted}` : converted;
 }

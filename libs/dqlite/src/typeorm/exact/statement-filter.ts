@@ -1,6 +1,6 @@
 /**
  * Finds the statements that need `ExactWalker`, because parsing costs as much as running a short query. The values that
- * TypeORM passes for entities and find options are already converted, so only the application's own SQL counts.
+ * TypeORM passes for entities and find options are already converted, except for the bounds of a time.
  */
 import type { EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
@@ -22,11 +22,17 @@ export function statementFilter(entities: readonly EntityMetadata[]): (sql: stri
   });
   const assigned = namesOf(columns, (column) => !column.isVersion && !!exactTypeOf(column));
   const isNamed = new RegExp(String.raw`(?<![a-z\d])${compared}(?!\w)`, 'i');
+  const times = namesOf(
+    columns,
+    (it) =>
+      exactTypeOf(it)?.declaration.type === 'datetime' || it.entityMetadata.tableType === 'view',
+  );
+  const isTimeRange = new RegExp(String.raw`\b${times}"? (?:[<>]=?|BETWEEN) :orm_`);
   const isComputed = new RegExp(
     String.raw`(?:SET|,) ["\`]${assigned}["\`] = (?!(?::orm_param_\d+|EXCLUDED\.\S+|strftime\([^)]*\))(?:,| WHERE| RETURNING|$))`,
   );
   return (sql) => {
-    if (isComputed.test(sql)) return true;
+    if (isComputed.test(sql) || isTimeRange.test(sql)) return true;
     if (sql.includes('INSERT INTO ') && INSERTED_VALUE.test(sql)) return true;
     const hasOnlyValues = sql.startsWith('INSERT INTO ') && !sql.includes(' WHERE ');
     return !hasOnlyValues && VALUE.test(sql) && isNamed.test(sql.replaceAll(SELECTION, ''));

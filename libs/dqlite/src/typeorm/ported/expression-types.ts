@@ -1,5 +1,6 @@
 /** Derives the type of an expression from the columns in it. An expression without a known type is not converted. */
 import { is, keyword, nameOf, type Nodes, split } from '../../client/sql/sql-tree.js';
+import { exactDate, exactTimestamp } from '../exact/times.js';
 import { countType, totalType } from './aggregates.js';
 import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
 import type { Dialect } from './ported-from.js';
@@ -119,6 +120,10 @@ function callType(call: string, list: Nodes, scope: Scope): MaybeType {
   const { database } = scope;
   if (/^(?:COUNT|ROW_NUMBER|(?:DENSE_)?RANK)$/.test(call)) return countType(database);
   if (call === 'LENGTH') return anyNumber(database);
+  if (database === 'sqlite' && call === 'DATE')
+    return exactDate({ database, name, type: 'date' }, !isLocal(list));
+  if (database === 'sqlite' && call === 'DATETIME' && !isLocal(list))
+    return exactTimestamp({ database, name, type: 'datetime' });
   if (call === 'DATE') return dateType({ database, name, type: 'date' });
   const [argument = [], ...others] = split(list);
   const { type } = resolve(argument, scope);

@@ -94,6 +94,8 @@ export interface Comparison {
   readonly operator: string;
   /** The left operand, followed by the right one, the items of IN, or the bounds of BETWEEN. */
   readonly operands: readonly Nodes[];
+  /** Whether NOT precedes the operator. */
+  readonly isNegated?: boolean;
 }
 
 /** @param nodes one clause. Comparisons within its parentheses need another call. */
@@ -104,13 +106,14 @@ export function* comparisonsIn(nodes: Nodes): Generator<Comparison> {
     const operator = keyword(node);
     if (operator === 'NULLIF') yield { operator, operands: itemsOf(nodes[at + 1]) };
     if (!COMPARISON.test(operator)) continue;
-    const left = operandAt(nodes, at - (keyword(nodes[at - 1]) === 'NOT' ? 2 : 1), -1);
+    const isNegated = keyword(nodes[at - 1]) === 'NOT';
+    const left = operandAt(nodes, at - (isNegated ? 2 : 1), -1);
     let next = at + 1;
     while (/^(?:NOT|DISTINCT|FROM)$/.test(keyword(nodes[next]))) next += 1;
     const right = operandAt(nodes, next, 1);
     const others = operator === 'IN' && isList(right) ? itemsOf(right[0]) : [right];
     if (operator === 'BETWEEN') others.push(operandAt(nodes, next + right.length + 1, 1));
-    yield { operator, operands: [left, ...others] };
+    yield { operator, operands: [left, ...others], isNegated };
   }
 }
 

@@ -18,13 +18,21 @@ export interface Upsert {
 /** Any unique key conflicts, and TypeORM ignores all options. */
 export function mysqlConflictClause({ overwrite = [] }: Upsert, entity?: EntityMetadata): string {
   if (overwrite.length === 0) return 'ON CONFLICT DO NOTHING';
-  // ON UPDATE CURRENT_TIMESTAMP applies only if a value changes, even in nothing but its letter case.
+  const dates = changedDates(overwrite, entity, (it) => it.isUpdateDate || isSetOnUpdate(it));
+  return `ON CONFLICT DO UPDATE SET ${[...overwrite.map(assignment), ...dates].join(', ')}`;
+}
+
+/** The assignments that set dates only if a value changes, even in nothing but its letter case. */
+export function changedDates(
+  overwrite: readonly string[],
+  entity: EntityMetadata | undefined,
+  isDate: (column: ColumnMetadata) => boolean,
+): string[] {
   const changed = isChanged(overwrite, ' COLLATE BINARY');
-  const dates = otherColumns(entity, overwrite)
-    .filter((column) => column.isUpdateDate || isSetOnUpdate(column))
+  return otherColumns(entity, overwrite)
+    .filter(isDate)
     .map(({ databaseName }) => quoteAlways(databaseName))
     .map((name) => `${name} = CASE WHEN ${changed} THEN ${NOW} ELSE ${name} END`);
-  return `ON CONFLICT DO UPDATE SET ${[...overwrite.map(assignment), ...dates].join(', ')}`;
 }
 
 /** @param condition the SQL of `overwriteCondition`, or an empty string */
