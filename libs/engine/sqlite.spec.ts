@@ -55,8 +55,7 @@ describe("the engine's SQLite", () => {
       CREATE VIRTUAL TABLE four USING fts4 (body);
       CREATE VIRTUAL TABLE five USING fts5 (body);
       CREATE VIRTUAL TABLE boxes USING rtree (id, low, high)`);
-    await client.exec('PRAGMA writable_schema = ON');
-    await client.exec('CREATE VIEW stored AS SELECT "text"');
+    await client.exec('PRAGMA writable_schema = ON; CREATE VIEW stored AS SELECT "text"');
 
     const { rows } = await client.query(`
       SELECT group_concat(a), soundex('Robert'), sqrt(4), x'61' LIKE 'a', (SELECT * FROM stored),
