@@ -170,7 +170,9 @@ const RECORDS = {
 
 describe.each(Object.entries(RECORDS))('the records of %s', (_, record) => {
   describe.each(Object.keys(STYLES) as Style[])('for unnamed migrations with %s', (style) => {
-    it.each(CHANGES)('accept an appended migration (%s, then %s)', async (from, to) => {
+    // In a first bundle, an alias that another module declares looks like a move. See cluster/upgrade/DESIGN.md.
+    const changes = CHANGES.filter(([from]) => style !== 'aliased imports' || from !== 'compiled');
+    it.each(changes)('accept an appended migration (%s, then %s)', async (from, to) => {
       const appended = await release(style, to, APPENDED);
       const engine = await record(await release(style, from, FIRST));
       const backup = await backUp(engine);
@@ -186,6 +188,8 @@ describe.each(Object.entries(RECORDS))('the records of %s', (_, record) => {
     ['inline SQL', 'compiled', 'bundled'],
     ['inline SQL', 'bundled', 'compiled'],
     ['inline SQL', 'minified', 'minified'],
+    ['constants of different names', 'compiled', 'compiled'],
+    ['constants of different names', 'bundled', 'bundled'],
     ['inline SQL and constants of the same name', 'compiled', 'bundled'],
   ])('reject a moved migration with %s (%s, then %s)', async (style, from, to) => {
     const engine = await record(await release(style, from, HOTFIX));
@@ -210,17 +214,27 @@ describe.each(Object.entries(RECORDS))('the records of %s', (_, record) => {
   }
 
   it.each([
-    ['a constant', "(db) => db.execute('ANALYZE t')", '(db) => db.execute(sql)'],
-    ['a template', "(db) => db.execute('ANALYZE t')", '(db) => db.execute(`ANALYZE ${table}`)'],
-    ['a sum', "(db) => db.execute('ANALYZE t')", "(db) => db.execute('ANALYZE ' + table)"],
-    ['a placeholder', '(db) => db.execute(`ANALYZE ${a}`)', '(db) => db.execute(`ANALYZE ${b}`)'],
-    ['a pattern', "(db) => db.execute(f(/'/, a, ''))", "(db) => db.execute(f(/'/, b, ''))"],
-    ['a comment', "(db) => /* it's */ db.execute(a, '')", "(db) => /* it's */ db.execute(b, '')"],
-    ['a numbered name', 'function apply(db) { a(db) }', 'function apply2(db) { b(db) }'],
-    ['a prefixed name', 'function apply(db) { a(db) }', 'function notes_apply(db) { b(db) }'],
-    ['a minified name', 'function aBc(db) { a(db) }', 'function aBd(db) { b(db) }'],
+    ['a constant', '(db) => db.execute(sql)', "(db) => db.execute('ANALYZE t')"],
+    ['a template', '(db) => db.execute(`ANALYZE ${table}`)', "(db) => db.execute('ANALYZE t')"],
+    ['a sum', "(db) => db.execute('ANALYZE ' + table)", "(db) => db.execute('ANALYZE t')"],
+    ['a placeholder', 'e=>e.execute(`ANALYZE ${a}`)', 'e=>e.execute(`ANALYZE ${b}`)'],
+    ['a pattern', "e=>e.execute(f(/'/,a,''))", "e=>e.execute(f(/'/,b,''))"],
+    ['a comment', "e=>/* it's */e.execute(a,'')", "e=>/* it's */e.execute(b,'')"],
+    ['a numbered name', 'function apply(db) { a(db) }', 'function apply2(db) { a$1(db) }'],
+    ['a prefixed name', 'function apply(db){a(db)}', 'function notes_apply(db){b(db)}'],
+    ['a minified name', 'function aBc(db){a(db)}', 'function aBd(db){b(db)}'],
   ])('accept an appended function that looks like an earlier build of %s', async (_, old, own) => {
     await expect(upgrade([old], [own, old])).resolves.toBeDefined();
+  });
+
+  it.each([
+    ['(db) => rescale(db, 100)', "(db) => db.execute('ANALYZE')"],
+    ['(db) => rescale(db, 100)', '(db) => rescale(db, 2)'],
+    ["(db) => index(db, 'name')", "(db) => index(db, 'name', 'mail')"],
+    ["(db) => db.execute('ANALYZE')", '(db) => db.execute(sql)'],
+    ['function backfill(db){a(db)}', 'function prebackfill(db){b(db)}'],
+  ])('reject %s behind %s', async (applied, inserted) => {
+    await expect(upgrade([applied], [inserted, applied])).rejects.toThrow('is now migration 2');
   });
 
   it.each([

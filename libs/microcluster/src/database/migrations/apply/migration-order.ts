@@ -16,7 +16,7 @@ import type { ExternalUpdate, SqlExecutor } from '../../../settings/schema-updat
 import { hasTable } from '../../sql/has-table.js';
 import { APPLICATION } from '../../tables/compatibility-table.js';
 import { FeaturesTable } from '../../tables/features-table.js';
-import { hasOwnString, isDistinct } from './migration-source.js';
+import { hasOwnString, isDistinct, isVariant } from './migration-source.js';
 
 /**
  * The application's records. A feature's are in its row of `core_feature_schemas`. Go members do not use this table. It
@@ -121,14 +121,15 @@ function provesMove(record: MigrationIdentity, own: Candidate, target: Candidate
   if (hasId(record, target)) return true;
   // Other records may come from several builds, so their names and checksums prove nothing.
   if (own.source === undefined || target.source === undefined) return false;
-  // A bundler numbers or prefixes a name that several modules declare. Large minified bundles have names of 3 letters.
-  const stem = ({ name }: MigrationIdentity): string => name.replace(/\$?\d+$/, '');
-  const isOwnName = record.name.length <= 3 || stem(own).endsWith(stem(record));
+  // Large minified bundles have names of 3 letters.
+  const isOwnName = record.name.length <= 3 || isVariant(record.name, own.name);
   if (hasName(record, target) && !isOwnName) return true;
   if (!hasCode(record, target)) return false;
   // A build adds no id, so the author has changed the migration in this place.
-  const differs = record.id === undefined && own.id !== undefined ? hasOwnString : isDistinct;
-  return differs(target.source, own.source);
+  const hasNewId = record.id === undefined && own.id !== undefined;
+  return (
+    isDistinct(target.source, own.source) || (hasNewId && hasOwnString(target.source, own.source))
+  );
 }
 
 /**
