@@ -200,6 +200,37 @@ describe.each(ENGINES)('a rebuild on $name', (engine) => {
     );
   });
 
+  it("keeps the caller's Table current after a change in SQL, and after a failure", async () => {
+    await runner.query(
+      'CREATE TABLE "t" ("a" text NOT NULL, "b" text, CONSTRAINT "u" UNIQUE ("b"))',
+    );
+    await runner.query("INSERT INTO t VALUES ('a', 'b')");
+    const table = (await runner.getTable('t')) ?? 't';
+    await runner.query('DROP VIEW IF EXISTS other');
+
+    await runner.dropUniqueConstraint(table, 'u');
+    const required = new TableColumn({ name: 'required', type: 'text' });
+    await expect(runner.addColumn(table, required)).rejects.toThrow('NOT NULL');
+    await runner.addColumn(table, note());
+
+    await db.query("INSERT INTO t VALUES ('a', 'b', 'note')");
+    expect(await db.query('SELECT note FROM t')).toEqual([{ note: null }, { note: 'note' }]);
+  });
+
+  it('renames a column to the former name of another one', async () => {
+    await runner.query(`CREATE TABLE "t" ("a" text CHECK (a = 'A'), "b" text)`);
+    await runner.query("INSERT INTO t VALUES ('A', 'B')");
+    const column = (name: string) => new TableColumn({ name, type: 'text', isNullable: true });
+
+    await runner.changeColumns('t', [
+      { oldColumn: column('b'), newColumn: column('z') },
+      { oldColumn: column('a'), newColumn: column('b') },
+    ]);
+
+    expect(await db.query('SELECT * FROM t')).toEqual([{ b: 'A', z: 'B' }]);
+    await expect(db.query("INSERT INTO t VALUES ('B', 'A')")).rejects.toThrow('CHECK');
+  });
+
   it('is refused while foreign keys would delete the rows of another table', async () => {
     await db.query('CREATE TABLE cards (account integer REFERENCES accounts ON DELETE CASCADE)');
     await db.query('INSERT INTO cards VALUES (1)');

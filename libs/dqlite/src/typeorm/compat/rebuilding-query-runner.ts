@@ -15,13 +15,24 @@ import {
 export abstract class RebuildingQueryRunner extends SchemaQueryRunner {
   /** How many of TypeORM's own schema changes are running. They keep its cached tables current. */
   private ownChanges = 0;
+  /** These stay in the cache, because the caller may hold them, and TypeORM updates only the cached ones. */
+  private outdated = new Set<Table>();
 
   /** Runs `work` so that a failure undoes its writes, inside or outside a transaction. */
   abstract atomically<T>(work: () => Promise<T>): Promise<T>;
 
   /** Call it for each schema statement. TypeORM would otherwise rebuild a table as it was before that statement. */
   protected schemaChanged(): void {
-    if (this.ownChanges === 0) this.loadedTables = [];
+    if (this.ownChanges === 0) this.outdated = new Set(this.loadedTables);
+  }
+
+  protected override async getCachedTable(name: string): Promise<Table> {
+    const table = await super.getCachedTable(name);
+    if (!this.outdated.delete(table)) return table;
+    const [current] = await this.loadTables([name]);
+    if (current !== undefined) return Object.assign(table, current);
+    this.loadedTables = this.loadedTables.filter((it) => it !== table);
+    return super.getCachedTable(name);
   }
 
   protected override executeQueries(
@@ -44,9 +55,11 @@ export abstract class RebuildingQueryRunner extends SchemaQueryRunner {
       const corrections = await this.prepareRebuild(before, after);
       await this.runRebuild(corrections.correct(await this.statementsOf(recreate)));
     };
+    const fields = Object.entries(before);
     await this.asOwnChange(() => this.atomically(rebuild)).catch((error: unknown) => {
       // TypeORM has already cached the new table.
-      this.loadedTables = [];
+      Object.assign(before, Object.fromEntries(fields));
+      this.outdated = new Set(this.loadedTables);
       throw error;
     });
   }
@@ -69,7 +82,9 @@ export abstract class RebuildingQueryRunner extends SchemaQueryRunner {
       );
     const renames = columnRenames(before, after);
     const stored = await read();
-    for (const [from, to] of renames) await rename(from, to);
+    // A column may take the name of another one, so each has a temporary name first.
+    for (const [at, [from]] of renames.entries()) await rename(from, `microcluster_renamed_${at}`);
+    for (const [at, [, to]] of renames.entries()) await rename(`microcluster_renamed_${at}`, to);
     const renamed = renames.length === 0 ? stored : await read();
     // The foreign keys of other tables must keep the name, in case the column is added again.
     for (const [from, to] of renames) if (isDropped(to)) await rename(to, from);

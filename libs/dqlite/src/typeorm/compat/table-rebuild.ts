@@ -58,11 +58,11 @@ const DROPPED = 'microcluster_dropped_';
 export function columnRenames(before: Table, after: Table): [from: string, to: string][] {
   const remaining = new Set(after.columns.map(({ name }) => foldName(name)));
   const isRename = before.columns.length === after.columns.length;
-  return before.columns.flatMap(({ name }, at) =>
-    remaining.has(foldName(name))
-      ? []
-      : [[name, (isRename && after.columns[at]?.name) || DROPPED + name]],
-  );
+  return before.columns.flatMap(({ name }, at): [string, string][] => {
+    if (!isRename) return remaining.has(foldName(name)) ? [] : [[name, DROPPED + name]];
+    const to = after.columns[at]?.name ?? name;
+    return foldName(to) === foldName(name) ? [] : [[name, to]];
+  });
 }
 
 export function isDropped(name: string): boolean {
@@ -166,13 +166,14 @@ export class TableRebuild {
 
   #copy(planned: string, created: ParsedTable): BuiltQuery[] {
     const [start = ''] = COPY.exec(planned) ?? [];
-    const sql = this.#renames
-      .filter(([, to]) => !isDropped(to))
-      .reduce(
-        (text, [from, to]) =>
-          start + text.slice(start.length).replace(quoteAlways(from), () => quoteAlways(to)),
-        planned,
-      );
+    const renamed = new Map(
+      this.#renames.map(([from, to]) => [quoteAlways(from), quoteAlways(to)]),
+    );
+    const sql =
+      start +
+      planned
+        .slice(start.length)
+        .replaceAll(/"(?:[^"]|"")+"| FROM .*/gs, (it) => renamed.get(it) ?? it);
     // Copy the rowids, because a full-text index may refer to them.
     const hasRowids = !this.#stored.options.some(({ nodes }) => is(nodes[0], 'WITHOUT'));
     const copy =
