@@ -42,7 +42,8 @@ export function exactTimestamp(declaration: Declaration, isMapped = false): Exac
   const instantOf = (value: unknown): unknown => {
     if (typeof value !== 'string') return typeof value === 'number' ? toDate(value) : value;
     if (UNIX_TIME.test(value)) return toDate(value);
-    if (/^\d{4}(?:-\d\d){1,2}$/.test(value)) return parse(`${`${value}-01`.slice(0, 10)} 00:00Z`);
+    if (/^\d{4}(?:-\d\d){0,2}$/.test(value))
+      return parse(`${`${value}-01-01`.slice(0, 10)} 00:00Z`);
     // The parser would round to microseconds.
     const text = value.replace(/(:\d\d\.\d{3})\d+/, '$1');
     return parse(SQL_TIME.test(text) ? `${text}Z` : text);
