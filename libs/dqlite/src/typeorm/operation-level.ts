@@ -74,8 +74,12 @@ export class OperationLevel extends TransactionLevel {
   }
 
   override read<T>(...call: Parameters<typeof this.run<T>>): Promise<T> {
+    const { host } = this;
+    if (host === this) return super.read(...call);
+    // A sibling's subscriber may be waiting for this one.
+    if (transactionScopes.get()?.isSubscriber === true) return host.levelOfRead.read(...call);
     // Wait for the end of a sibling, because its rows must not decide what this operation writes.
-    return this.host === this ? super.read(...call) : this.host.run(...call);
+    return host.run(...call);
   }
 
   /** The level whose turn on the connection this one uses: an ancestor's, until its first write. */

@@ -22,6 +22,7 @@ export interface TransactionScope {
   readonly runner: ScopeRunner;
   /** Undefined if the runner is not in a transaction. */
   level: TransactionLevel | undefined;
+  readonly isSubscriber?: boolean;
 }
 
 export const transactionScopes = new AsyncScopes<TransactionScope>();

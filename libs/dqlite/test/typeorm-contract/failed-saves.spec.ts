@@ -145,6 +145,24 @@ describe.each(ENGINES)('a failed operation in a transaction on $name', (engine) 
     expect(await stored()).toHaveLength(1);
   });
 
+  it('lets the subscribers of concurrent calls wait for the reads of each other', async () => {
+    let reads: Promise<unknown> = Promise.resolve();
+    const { promise: hasWritten, resolve } = Promise.withResolvers<void>();
+    db.subscribers.push({
+      beforeInsert({ entity, manager }) {
+        return entity.name === 'b' && (reads = hasWritten.then(() => manager.count(Tag)));
+      },
+      afterInsert() {
+        resolve();
+        return reads;
+      },
+    });
+
+    await db.transaction((it) => Promise.all(['b', 'a'].map((name) => it.save(Order, { name }))));
+
+    expect(await stored()).toHaveLength(2);
+  });
+
   it('commits a write that a subscriber has not awaited', async () => {
     const saved = Promise.withResolvers<void>();
     let insert: Promise<unknown> | undefined;

@@ -17,7 +17,7 @@ export function scopedBroadcaster(runner: ScopeRunner): Broadcaster {
       return (...args: unknown[]): unknown => {
         const call = (): unknown => Reflect.apply(member, broadcaster, args);
         if (!hasListeners(runner.dataSource)) return call();
-        const scope = { runner, level: runner.currentLevel() };
+        const scope = { runner, level: runner.currentLevel(), isSubscriber: true };
         // A method either returns a promise, or appends promises to its first argument.
         const promises = args[0] instanceof BroadcasterResult ? args[0].promises : [];
         const earlier = promises.length;
