@@ -2,7 +2,7 @@
 import { TestCluster } from '@microcluster/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { provider } from '../changes/changes.fixture.js';
-import { appModule, captureLog, of, untilAborted } from '../services.fixture.js';
+import { appModule, captureLog, deferred, of, untilAborted } from '../services.fixture.js';
 import { ClusterQueueModule, JobHandler, JobQueue } from './index.js';
 import { QueueWorker } from './queue-worker.js';
 import { expireLease, start } from './queue.fixture.js';
@@ -128,6 +128,43 @@ describe('a restore', () => {
     await queue.resume('work');
 
     await expect(queue.waitFor(id)).rejects.toThrow('may have run before a restore');
+    expect(seen).toHaveLength(2);
+  });
+
+  it('keeps the later attempts of a job that was running during the backup', async () => {
+    captureLog();
+    const hasBackup = deferred();
+    const { queue, seen, backUp, admin } = await start(
+      () => hasBackup.then(() => Promise.reject(new Error('down'))),
+      { attempts: 2, backoffMs: 0 },
+    );
+    const { id } = await queue.add('work');
+    await expect.poll(() => seen).toHaveLength(1);
+    const backup = await backUp();
+    hasBackup.resolve();
+    await expect(queue.waitFor(id)).rejects.toThrow('down');
+
+    await admin().restore(backup);
+
+    await expect(queue.waitFor(id)).rejects.toThrow('restore');
+    expect(seen).toHaveLength(2);
+  });
+
+  it('runs a job that was retried and has not started since', async () => {
+    captureLog();
+    const { queue, backUp, admin, seen } = await start(
+      () => seen.length === 1 && Promise.reject(new Error('down')),
+      { attempts: 1 },
+    );
+    const { id } = await queue.add('work');
+    await expect(queue.waitFor(id)).rejects.toThrow('down');
+    await queue.pause('work');
+    await queue.retry(id);
+
+    await admin().restore(await backUp());
+    await queue.resume('work');
+
+    await queue.waitFor(id);
     expect(seen).toHaveLength(2);
   });
 
