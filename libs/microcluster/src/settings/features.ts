@@ -45,12 +45,12 @@ export interface FeatureOptions {
    */
   readonly afterImport?: (sql: SqlExecutor, tables: readonly string[]) => Promise<void>;
   /**
-   * Protects the tables whose delete triggers the feature relies on, because `REPLACE` deletes rows without them. It runs
-   * before such a statement of the application or of an operator, but not in migrations.
+   * Protects the tables whose delete triggers the feature relies on, because `REPLACE` deletes rows without them. It
+   * applies to the statements of the application and of operators, but not to migrations.
    *
-   * @returns every table that could need protection, each with the reason to refuse the statement now, or `undefined`
+   * @returns the reason to refuse `REPLACE`, by table. Any other table is allowed for a second without another call.
    */
-  readonly replaceRefusals?: (sql: SqlExecutor) => Promise<ReadonlyMap<string, string | undefined>>;
+  readonly replaceRefusals?: (sql: SqlExecutor) => Promise<ReadonlyMap<string, string>>;
   /**
    * Returns the problems that fail `microcluster migration check` and the dry run of an upgrade, by table. The
    * generator rejects a migration that causes one.

@@ -15,6 +15,7 @@ const ID = 'id INTEGER PRIMARY KEY';
 const SCHEMAS = {
   only_key: [`(${ID}, a, b)`],
   only_text_key: ['(id TEXT NOT NULL PRIMARY KEY, a, b)'],
+  only_wider_keys: [`(${ID} UNIQUE, a, b, UNIQUE (a, id))`],
   columns: [`(${ID}, a UNIQUE, b TEXT UNIQUE)`],
   conflict_clause: [`(${ID}, a UNIQUE ON CONFLICT REPLACE, b)`],
   composite: [
@@ -152,7 +153,7 @@ it('runs the reconciler for a row that a trigger of another table evicts', async
 it.each([
   [`INSERT OR IGNORE INTO "devices" (firmware) VALUES ('a')`, true],
   [`UPDATE devices SET firmware = 'a' WHERE id = 2`, true],
-  [`UPDATE devices SET status = 'on' WHERE firmware = 'a'`, false],
+  [`UPDATE devices SET status = 'has ' || firmware WHERE firmware = 'a'`, false],
 ])('checks a REPLACE that a trigger inherits: %s', async (write, isRefused) => {
   const { sql } = await start({ later: [onLog(write)] });
   await sql(FILL);

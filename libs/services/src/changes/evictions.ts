@@ -23,16 +23,14 @@ interface Definition {
 }
 
 /** The feature's option `replaceRefusals`. */
-export async function replaceRefusals(sql: SqlExecutor): Promise<Map<string, string | undefined>> {
+export async function replaceRefusals(sql: SqlExecutor): Promise<Map<string, string>> {
   const query = sql.query.bind(sql);
-  const watched = await query(
-    `SELECT name, EXISTS (SELECT 1 FROM ${uniqueIndexes('t.name')}) AS canEvict
-      FROM (SELECT DISTINCT tbl_name AS name FROM sqlite_master WHERE ${isTriggerOn('tbl_name')} AND tbl_name <> '${LOG}') AS t`,
+  const tables = await query(
+    `SELECT name FROM (SELECT DISTINCT tbl_name AS name FROM sqlite_master WHERE ${isTriggerOn('tbl_name')} AND tbl_name <> '${LOG}') AS t
+      WHERE EXISTS (SELECT 1 FROM ${uniqueIndexes('t.name')})`,
   );
-  const refusals = new Map<string, string | undefined>();
-  for (const { name, canEvict } of watched as { name: string; canEvict: 0 | 1 }[]) {
-    if (!refusals.has(name)) refusals.set(name, undefined);
-    if (!canEvict) continue;
+  const refusals = new Map<string, string>();
+  for (const name of tables.map((it) => String(it['name']))) {
     const reason =
       `it can delete a row of the watched table ${quoteName(name)} through a unique index, and that row would never be ` +
       'reconciled. Use upsert() or ON CONFLICT DO UPDATE, or delete the row first';
@@ -85,9 +83,10 @@ function isPlain({ isPartial, parts }: UniqueIndex): boolean {
   return !isPartial && parts.every(([column]) => column !== null);
 }
 
+/** The unique indexes that lack a column of the primary key, or compare it with a collation. */
 function uniqueIndexes(table: string): string {
-  return `pragma_index_list(${table}) AS list WHERE list."unique" AND (list.origin <> 'pk'
-    OR EXISTS (SELECT 1 FROM pragma_index_xinfo(list.name) WHERE coll <> 'BINARY' COLLATE NOCASE))`;
+  return `pragma_index_list(${table}) AS list WHERE list."unique" AND EXISTS (SELECT name FROM pragma_table_info(${table})
+    WHERE pk EXCEPT SELECT name FROM pragma_index_xinfo(list.name) WHERE key AND coll = 'BINARY' COLLATE NOCASE)`;
 }
 
 /** @returns the table's `writers`, and whether the schema itself selects REPLACE for one of them */
@@ -98,7 +97,7 @@ async function readEvictions(
   const rows = (await query(
     `SELECT list.name, list.partial AS isPartial,
        (SELECT json_group_array(json_array(name, coll)) FROM pragma_index_xinfo(list.name) WHERE key) AS parts
-     FROM ${uniqueIndexes('?')}`,
+     FROM ${uniqueIndexes('?1')}`,
     [table],
   )) as (Omit<UniqueIndex, 'parts'> & { parts: string })[];
   const indexes = rows.map((it): UniqueIndex => ({ ...it, parts: JSON.parse(it.parts) }));
@@ -120,7 +119,7 @@ async function readEvictions(
 /** Returns `table`, and the tables whose triggers write to its indexes. A trigger inherits its statement's REPLACE. */
 function findWriters(table: string, indexes: UniqueIndex[], definitions: Definition[]): string[] {
   const columns = indexes.flatMap(({ parts }) => parts.map(([name]) => namePattern(name ?? '')));
-  const setsKey = indexes.every(isPlain) ? `((?!WHERE)[^;])*(${columns.join('|')})` : '';
+  const setsKey = indexes.every(isPlain) ? `((?!WHERE)[^;])*(SET|[,(])(${columns.join('|')})` : '';
   const writers = [table];
   for (const writer of writers) {
     const update = String.raw`UPDATE(\s+OR\s+\w+)?${namePattern(writer)}${writer === table ? setsKey : ''}`;

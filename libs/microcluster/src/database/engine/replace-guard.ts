@@ -18,15 +18,15 @@ import type { Feature } from '../../settings/features.js';
 import { executorOn } from '../sql/any-connection.js';
 import { foldName, quoteAlways } from '../sql/sql-literals.js';
 
-/** How long a table that no feature has listed is not checked again. Only a migration adds a table to a list. */
-const UNLISTED_MS = 5000;
+/** How long a verdict that allows REPLACE is used, so that another member's change of the schema soon applies. */
+const ALLOWED_MS = 1000;
 
 type Refusals = NonNullable<Feature['replaceRefusals']>;
 
 export class ReplaceGuard {
   private readonly hooks: readonly Refusals[];
-  private listed = new Set<string>();
-  private listedAt = -Infinity;
+  private refused = new Map<string, string>();
+  private readAt = -Infinity;
 
   constructor(features: readonly Feature[]) {
     this.hooks = features.flatMap(({ replaceRefusals }) => replaceRefusals ?? []);
@@ -42,12 +42,16 @@ export class ReplaceGuard {
     on: SqlExecutor,
     options?: SqlCallOptions,
   ): Promise<void> | undefined {
-    const isCurrent = performance.now() - this.listedAt < UNLISTED_MS;
-    const tables = statements
-      .map(({ sql }) => classify(sql))
-      .flatMap(({ replaces, target }) => (replaces && target ? target.name : []))
-      .filter((table) => !isCurrent || this.listed.has(foldName(table)));
-    return tables.length === 0 ? undefined : this.checkTables(tables, on, options);
+    const tables: string[] = [];
+    for (const { sql } of statements) {
+      const { kind, replaces, target } = classify(sql);
+      if (kind === 'ddl') this.readAt = -Infinity;
+      if (replaces && target) tables.push(target.name);
+    }
+    if (tables.length === 0) return undefined;
+    const isCurrent = performance.now() - this.readAt < ALLOWED_MS;
+    const isAllowed = isCurrent && !tables.some((table) => this.refused.has(foldName(table)));
+    return isAllowed ? undefined : this.checkTables(tables, on, options);
   }
 
   private async checkTables(
@@ -56,13 +60,15 @@ export class ReplaceGuard {
     options?: SqlCallOptions,
   ): Promise<void> {
     const sql = executorOn(on, { ...options, consistency: 'leader' });
-    const refusals: [table: string, reason: string | undefined][] = [];
-    for (const hook of this.hooks) refusals.push(...(await hook(sql)));
-    this.listed = new Set(refusals.map(([table]) => foldName(table)));
-    this.listedAt = performance.now();
-    const written = tables.map(foldName);
-    for (const [table, reason] of refusals) {
-      if (reason === undefined || !written.includes(foldName(table))) continue;
+    const refused = new Map<string, string>();
+    for (const hook of this.hooks) {
+      for (const [table, reason] of await hook(sql)) refused.set(foldName(table), reason);
+    }
+    this.refused = refused;
+    this.readAt = performance.now();
+    for (const table of tables) {
+      const reason = refused.get(foldName(table));
+      if (reason === undefined) continue;
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: `REPLACE on ${quoteAlways(table)}`,
         reason,
