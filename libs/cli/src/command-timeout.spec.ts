@@ -108,6 +108,27 @@ describe('time spent waiting for input', () => {
     });
   });
 
+  it.each([
+    ['.dump', 'application/sql', 'COMMIT;\n'],
+    ['DELETE FROM t', 'application/x-ndjson', '{"rows_affected":1}\n'],
+  ])(
+    'does not count while the output of "sql %s" drains',
+    async (query, type, beginning) => {
+      const { stateDir } = await fakeDaemon({ beginning, type });
+      vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+      const terminal = {
+        ...recordingTerminal(),
+        async drain() {
+          anHourPasses();
+          throw new Error('The reader has gone');
+        },
+      };
+      const { err } = await microctl(stateDir, ['sql', query, '-t', '10m'], terminal);
+      expect(err).toBe('Error: The reader has gone\n');
+    },
+    5000,
+  );
+
   it('counts while a program writes to standard input', async () => {
     const terminal = recordingTerminal({ input: LIST, onWait: anHourPasses });
     const { code, err } = await edit(terminal, '--yes');

@@ -44,13 +44,14 @@ export class CommandTimeout {
     this.#timer = undefined;
   }
 
-  /** Wraps `terminal` so that the timeout pauses while the user answers, edits or types. */
-  pausedDuringInput(terminal: Terminal): Terminal {
+  /** Wraps `terminal` so that the timeout pauses while the user answers, edits, types or reads a long output. */
+  pausedForUser(terminal: Terminal): Terminal {
     return {
       ...terminal,
       ask: (question, signal, options) =>
         this.#suspended(() => terminal.ask(question, signal, options)),
       edit: (text, signal) => this.#suspended(() => terminal.edit(text, signal)),
+      drain: (signal) => this.#suspended(async () => terminal.drain?.(signal)),
       readInput: (signal) =>
         terminal.isInteractive
           ? this.#suspended(() => terminal.readInput(signal))

@@ -66,7 +66,7 @@ export class CommandRun {
       const code = await work({
         ...settings,
         signal: both,
-        terminal: escapingTerminal(timeout.pausedDuringInput(terminal)),
+        terminal: escapingTerminal(timeout.pausedForUser(terminal)),
       });
       this.code = code ?? 0;
     } catch (error) {

@@ -1,4 +1,5 @@
 /** The input and output of a command: the streams of the process, or a fake in tests. */
+import { once } from 'node:events';
 import { fstatSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -10,6 +11,8 @@ export interface AskOptions {
 export interface Terminal {
   out(text: string): void;
   err(text: string): void;
+  /** Waits until standard output has room. Call it between the parts of a large output, which would otherwise fill the memory. */
+  drain?(signal: AbortSignal): Promise<void>;
   /** Everything on standard input, as text. */
   readInput(signal: AbortSignal): Promise<string>;
   /** Standard input as it arrives. Without this method, commands use {@link readInput}. */
@@ -41,6 +44,9 @@ export const terminal: Terminal = {
     else process.stdout.write(text);
   },
   err: (text) => void process.stderr.write(text),
+  async drain(signal) {
+    if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal });
+  },
   async readInput(signal) {
     const input = await buffer(addAbortSignal(signal, process.stdin));
     const { decodeWithoutLoss } = await import('@microcluster/nest/operator-input');

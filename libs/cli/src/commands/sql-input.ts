@@ -7,7 +7,6 @@ import type { Settings } from '../settings.js';
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 /** More statements than this may exceed the SQL endpoint's timeout of 30 s. */
 const MAX_REQUEST_STATEMENTS = 5000;
-const MAY_PRINT_ROWS = /(?:^|;)[ \t]*(?:SELECT|WITH)\b|\bRETURNING\b/im;
 
 /** Input that is too large for one request. Use it once: iterate over it, or read it as text. */
 export interface LargeInput extends AsyncIterable<Uint8Array> {
@@ -26,7 +25,7 @@ export async function readSqlInput({ terminal, signal }: Settings): Promise<stri
     if (next.done === true) {
       const query = decode(head);
       const fits = Buffer.byteLength(JSON.stringify({ query })) <= MAX_REQUEST_BYTES;
-      if (fits && !isLongLoad(query)) return query;
+      if (fits && !(await isLongLoad(query))) return query;
       break;
     }
     head.push(next.value);
@@ -42,10 +41,11 @@ export async function readSqlInput({ terminal, signal }: Settings): Promise<stri
   };
 }
 
-/** An estimate is enough, because it only chooses between two ways to run the same statements. */
-function isLongLoad(script: string): boolean {
-  const statements = script.match(/;\r?\n/g)?.length ?? 0;
-  return statements > MAX_REQUEST_STATEMENTS && !MAY_PRINT_ROWS.test(script);
+async function isLongLoad(script: string): Promise<boolean> {
+  // Count the semicolons first, because the parser takes long to load.
+  if (script.split(';').length <= MAX_REQUEST_STATEMENTS) return false;
+  const { printsRows } = await import('@microcluster/nest/internal/sql');
+  return !(await printsRows(script));
 }
 
 function decode(chunks: readonly Uint8Array[]): string {

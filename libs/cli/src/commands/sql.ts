@@ -13,7 +13,6 @@ import { parseResponse, withDaemon, type Connection } from '../connection.js';
 import { unescaped } from '../output/escaping-terminal.js';
 import { ResultPrinter } from '../output/sql-results.js';
 import type { Settings } from '../settings.js';
-import type { Terminal } from '../terminal.js';
 import { readSqlInput } from './sql-input.js';
 
 const dump = rawFields(sqlDumpSchema, ['text']);
@@ -62,17 +61,18 @@ async function runInOneRequest(
   const statements = /^\s*\./.test(text) ? dotCommand(text) : text;
   await withDaemon(settings, (daemon) =>
     statements === '.dump' || statements === '.schema'
-      ? printDump(daemon, settings.terminal, statements === '.schema')
-      : printResults(daemon, settings.terminal, statements, transaction),
+      ? printDump(daemon, settings, statements === '.schema')
+      : printResults(daemon, settings, statements, transaction),
   );
 }
 
 /** Go members and earlier releases ignore `Accept`, and respond with an envelope. */
 async function printDump(
   daemon: Connection,
-  terminal: Terminal,
+  settings: Settings,
   schemaOnly: boolean,
 ): Promise<void> {
+  const { terminal } = settings;
   let hasTokens = false;
   let tail = '';
   const print = (text: string): void => {
@@ -85,7 +85,7 @@ async function printDump(
     accept: {
       type: SQL_DUMP_TYPE,
       async read(body) {
-        for await (const text of textOf(body)) print(text);
+        for await (const text of textOf(body, settings)) print(text);
       },
     },
   });
@@ -95,18 +95,18 @@ async function printDump(
 
 async function printResults(
   daemon: Connection,
-  { out }: Terminal,
+  settings: Settings,
   query: string,
   transaction: boolean,
 ): Promise<void> {
-  const printer = new ResultPrinter(out);
+  const printer = new ResultPrinter(settings.terminal.out);
   const response = await daemon.request('POST', PATH, {
     body: { query },
     query: transaction ? { transaction: '1' } : {},
     accept: {
       type: SQL_RESULTS_TYPE,
       async read(body) {
-        for await (const line of linesOf(textOf(body))) {
+        for await (const line of linesOf(textOf(body, settings))) {
           printer.print(parseResponse(sqlStreamLineSchema, 'the query', JSON.parse(line)));
         }
       },
@@ -116,9 +116,16 @@ async function printResults(
     printer.printBatch(parseResponse(sqlBatchSchema, 'the query', response));
 }
 
-async function* textOf(body: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+/** Reads the response only as fast as the reader of the output accepts it. */
+async function* textOf(
+  body: AsyncIterable<Uint8Array>,
+  { terminal, signal }: Settings,
+): AsyncGenerator<string> {
   const decoder = new StringDecoder();
-  for await (const chunk of body) yield decoder.write(chunk);
+  for await (const chunk of body) {
+    yield decoder.write(chunk);
+    await terminal.drain?.(signal);
+  }
 }
 
 async function* linesOf(parts: AsyncIterable<string>): AsyncGenerator<string> {

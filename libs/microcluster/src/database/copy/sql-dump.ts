@@ -64,7 +64,7 @@ export async function writeDump(
     await write(dump.take());
   };
   await withConnection(engine, signal, (connection) =>
-    limits.inTurn(signal, () => read(connection)),
+    schemaOnly ? read(connection) : limits.inTurn(signal, () => read(connection)),
   );
 }
 

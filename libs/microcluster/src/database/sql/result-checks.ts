@@ -20,36 +20,47 @@ export function sizeCheckSql(columns: readonly string[], maxBytes: number): stri
   return `CASE WHEN ${rowBytesSql(columns)} > ${maxBytes} THEN ${raise(TOO_LARGE, columns[0] ?? 'NULL')} END`;
 }
 
-/** Returns an expression that fails for a value of the result column `at`, or `undefined` if every value is safe. */
-export type ConversionCheck = (column: string, at: number) => string | undefined;
+/** The start of a compound that gives the next SELECT the declared types of `query`, and adds no rows. */
+export function typesOf(query: string, columns: readonly string[]): string {
+  const types = `WITH "operator types"(${columns.join()}) AS (${query}) SELECT * FROM "operator types"`;
+  return `SELECT * FROM (${types} LIMIT 0) UNION ALL`;
+}
 
 /**
  * The wire protocol converts the values of columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP, and a value of another
  * storage class aborts the node (dqlite-protocol.md, rule 11). A row of zeros shows which columns of `query` it converts.
+ *
+ * @param columns the names by which the checks refer to the values
+ * @returns at the position of each converted column, an expression that fails for such a value
  */
-export async function conversionCheck(
+export async function conversionChecks(
   { connection, options }: StepContext,
   query: string,
-  width: number,
-): Promise<ConversionCheck> {
-  const columns = Array.from({ length: width }, (_, at) => `c${at}`);
-  const probe = `WITH "operator probe"(${columns.join()}) AS (${query})
-    SELECT * FROM (SELECT * FROM "operator probe" LIMIT 0) UNION ALL SELECT ${columns.map(() => 0).join()}`;
+  columns: readonly string[],
+): Promise<(string | undefined)[]> {
+  // Only the column of a table has a declared type.
+  if (!/\bFROM\b/i.test(query)) return [];
+  const names = columns.map((_, at) => `c${at}`);
+  const probe = `${typesOf(query, names)} SELECT ${columns.map(() => 0).join()}`;
   const [zeros = []] = (await connection.run(probe, [], options)).rows;
-  return (column, at) => {
+  return columns.map((column, at) => {
     if (zeros[at] === 0) return undefined;
     const unsafe = zeros[at] === false ? `'real', 'blob', 'text'` : `'real', 'blob'`;
     return `CASE WHEN typeof(${column}) IN (${unsafe}) THEN ${raise(UNCONVERTIBLE, column)} END`;
-  };
+  });
+}
+
+/** Whether `error` comes from {@link sizeCheckSql}. */
+export function isOversized(error: unknown): boolean {
+  return errorMessage(error).includes(`'${TOO_LARGE} `);
 }
 
 /** Replaces the error of a check. Returns any other error unchanged. */
 export function explainCheck(error: unknown, limits: ResultLimits): unknown {
-  const message = errorMessage(error);
-  if (message.includes(`'${TOO_LARGE} `)) {
+  if (isOversized(error)) {
     return limits.tooLarge('a row is', 'select its large values in parts with substr()');
   }
-  if (!message.includes(`'${UNCONVERTIBLE} `)) return error;
+  if (!errorMessage(error).includes(`'${UNCONVERTIBLE} `)) return error;
   return badRequest(
     'a column that is declared BOOLEAN, DATE, DATETIME or TIMESTAMP has a value of another type; select it as +column, or use "microctl sql"',
   );

@@ -17,15 +17,23 @@ export class ResultLimits {
   /** The largest row of a streamed result, and the largest result that is not streamed. */
   readonly maxBytes: number;
   private readonly readers: ConcurrencyLimiter;
+  /** Negative while readers wait. */
+  private freeTurns: number;
 
   /** @param memory the memory of the member's machine or container, in bytes */
   constructor(memory: number) {
     this.maxBytes = Math.min(Math.ceil((memory * ROW_SHARE) / MIB) * MIB, MAX_ROW_BYTES);
     const concurrency = Math.min(Math.ceil(memory / MEMORY_PER_READER), MAX_READERS);
     this.readers = new ConcurrencyLimiter({ concurrency, slowMs: BULK_STATEMENT_TIMEOUT_MS });
+    this.freeTurns = concurrency;
   }
 
-  /** Runs `read` when few enough other results are being read. It must not wait for the write lock. */
+  /** Whether {@link inTurn} would wait. */
+  get isBusy(): boolean {
+    return this.freeTurns <= 0;
+  }
+
+  /** Runs `read` when few enough other results are being read. The caller must neither hold nor need the write lock. */
   async inTurn<T>(signal: AbortSignal, read: () => Promise<T>): Promise<T> {
     const turn = Promise.withResolvers<void>();
     const done = Promise.withResolvers<void>();
@@ -33,11 +41,13 @@ export class ResultLimits {
       turn.resolve();
       return done.promise;
     });
+    this.freeTurns -= 1;
     try {
       await untilAbort(turn.promise, signal);
       // After an abort, the first call to the database reports it.
       return await read();
     } finally {
+      this.freeTurns += 1;
       done.resolve();
     }
   }

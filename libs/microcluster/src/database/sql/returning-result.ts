@@ -1,7 +1,7 @@
 /** Runs an operator's write with RETURNING. Its result cannot be streamed, so trials that are undone measure it first. */
 import { is, parseSql, split, textOf } from '@microcluster/dqlite/internal';
 import type { AnyResult } from './any-connection.js';
-import { conversionCheck } from './result-checks.js';
+import { conversionChecks } from './result-checks.js';
 import { resultColumns } from './result-columns.js';
 import { rowBytesSql } from './result-limits.js';
 import { deliver, RESULT, type ResultReader } from './result-reader.js';
@@ -13,6 +13,8 @@ import { quoteAlways } from './sql-literals.js';
 const VALUE_BYTES = 64;
 /** Marks a real beyond 2^53, which the embedded engine would take for a rounded integer. */
 const LARGE_REAL = 'large real ';
+/** The name of a returned value in the subquery that formats or checks it. */
+const VALUE = 'c';
 /** A trial would change the values of these functions. */
 const READS_LAST_WRITE = /\b(?:last_insert_rowid|changes)\s*\(/i;
 
@@ -34,19 +36,18 @@ export async function readReturning<Cell>(
 ): Promise<number> {
   const { connection, options, inTransaction } = context;
   const { select, parse } = reader.format;
+  // Compile the statement alone first, so that an error refers to the operator's text.
+  await connection.run(`EXPLAIN QUERY PLAN ${step.sql}`, [], options);
   if (!inTransaction) await connection.begin('immediate', options);
   const write = await parseWrite(context, step);
-  const affected = await reader.limits.inTurn(options.signal, async () => {
-    if (!READS_LAST_WRITE.test(step.sql)) await requireSmall(context, write, reader);
-    const sql = select ? write.returning((it) => markLargeReal(it, select(it))) : step.sql;
-    const result = await connection.run(sql, [], options);
-    await deliver({ ...result, columns: write.names }, reader, (value) =>
-      parse(select ? withLargeReal(value) : value),
-    );
-    return result.rowsAffected;
-  });
+  if (!READS_LAST_WRITE.test(step.sql)) await requireSmall(context, write, reader);
+  const sql = select ? write.returning((it) => markLargeReal(it, select(it))) : step.sql;
+  const result = await connection.run(sql, [], options);
+  await deliver({ ...result, columns: write.names }, reader, (value) =>
+    parse(select ? withLargeReal(value) : value),
+  );
   if (!inTransaction) await connection.commit(options);
-  return affected;
+  return result.rowsAffected;
 }
 
 async function parseWrite(context: StepContext, { sql, target }: ScriptStep): Promise<Write> {
@@ -70,7 +71,7 @@ async function parseWrite(context: StepContext, { sql, target }: ScriptStep): Pr
       // The subquery evaluates an item once, and accepts its alias.
       const list = values.map(
         (item, at) =>
-          `(WITH ${RESULT}(c) AS (SELECT ${item} LIMIT 1 OFFSET 0) SELECT ${select('c', at)} FROM ${RESULT}) AS c${at}`,
+          `(WITH ${RESULT}(${VALUE}) AS (SELECT ${item} LIMIT 1 OFFSET 0) SELECT ${select(VALUE, at)} FROM ${RESULT}) AS c${at}`,
       );
       return `${head} RETURNING ${list.join()} ${tail}`;
     },
@@ -85,9 +86,10 @@ async function requireSmall<Cell>(
   const width = write.names.length;
   let bytes = (await tryOut(context, write.withoutRows)).rowsAffected * width * VALUE_BYTES;
   if (bytes <= limits.maxBytes) {
-    const check = format.select ? undefined : await conversionCheck(context, write.query, width);
+    const values = write.names.map(() => VALUE);
+    const checks = format.select ? [] : await conversionChecks(context, write.query, values);
     const sizes = write.returning(
-      (column, at) => `ifnull(${check?.(column, at) ?? 'NULL'}, ${rowBytesSql([column])})`,
+      (column, at) => `ifnull(${checks[at] ?? 'NULL'}, ${rowBytesSql([column])})`,
     );
     for (const size of (await tryOut(context, sizes)).rows.flat()) bytes += Number(size);
   }

@@ -3,9 +3,12 @@ import { errorMessage } from '../../errors/causes.js';
 import { badRequest } from '../../errors/microcluster-error.js';
 import type { AnyConnection, CallOptions } from './any-connection.js';
 import { countOrphans, describeNewOrphans, type Orphans } from './orphans.js';
-import type { KeyMode, KeySetting } from './script-plan.js';
-import { deletesRows, type ScriptStep } from './script-step.js';
+import type { KeySetting } from './script-plan.js';
+import type { ScriptStep } from './script-step.js';
 import { quoteAlways } from './sql-literals.js';
+
+/** How a transaction treats foreign keys. With `checked`, they are off, and its commit fails if it has left orphans. */
+type KeyMode = 'on' | 'off' | 'checked';
 
 const DROP_CASCADES = 'DROP TABLE would also delete or change the rows of';
 
@@ -14,11 +17,9 @@ export class ScriptKeys {
   /** The orphans that existed when a `checked` transaction began. */
   private orphans: Orphans | undefined;
 
-  /** @param isLoad whether a `checked` transaction stands in for the default of a script that only loads */
   constructor(
     private readonly connection: AnyConnection,
     private readonly options: CallOptions,
-    private readonly isLoad: boolean,
   ) {}
 
   /** Call it outside a transaction. */
@@ -45,33 +46,27 @@ export class ScriptKeys {
     );
   }
 
-  /** @throws MicroclusterError 400 if `step` would run `ON DELETE` actions that the script does not expect, or omit them */
-  async beforeStep(step: ScriptStep, setting: KeySetting): Promise<void> {
-    if (!deletesRows(step) || setting === 'off') return;
-    const isOmitted = this.mode === 'checked' && !this.isLoad;
-    const isUnexpected = this.mode === 'on' && setting === 'default' && step.verb === 'DROP';
-    const child = isOmitted || isUnexpected ? await this.dependentTable(step.target) : undefined;
+  /** @throws MicroclusterError 400 if `step` would run `ON DELETE` actions that the script does not expect */
+  async beforeStep({ action, target }: ScriptStep, setting: KeySetting): Promise<void> {
+    if (this.mode !== 'on' || setting !== 'default' || !action.startsWith('DROP TABLE')) return;
+    const child = await this.dependentTable(target);
     if (child === undefined) return;
     throw badRequest(
-      isUnexpected
-        ? `${DROP_CASCADES} "${child}" that refer to "${step.target}". Start the script with "PRAGMA foreign_keys = OFF;" to keep them, or with "PRAGMA foreign_keys = ON;" to apply their ON DELETE action`
-        : `the ON DELETE action of "${child}" cannot run, because another statement of this transaction needs foreign keys off. Run this statement in a separate transaction`,
+      `${DROP_CASCADES} "${child}" that refer to "${target}". Start the script with "PRAGMA foreign_keys = OFF;" to keep them, or with "PRAGMA foreign_keys = ON;" to apply their ON DELETE action`,
     );
   }
 
   /** Another table with rows that an `ON DELETE` action ties to `parent`. */
   private async dependentTable(parent: string): Promise<string | undefined> {
     const { rows } = await this.connection.run(
-      `SELECT t.name, k."from", t.name = k."table" COLLATE NOCASE
+      `SELECT t.name, k."from"
        FROM sqlite_master t, pragma_foreign_key_list(t.name) k
        WHERE t.type = 'table' AND t.rootpage > 0 AND k."table" = ? COLLATE NOCASE AND k.seq = 0
-         AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT')`,
+         AND t.name <> k."table" COLLATE NOCASE AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT')`,
       [parent],
       this.options,
     );
-    for (const [table, column, isSelf] of rows) {
-      // A table that is dropped loses its own rows in any case.
-      if (Number(isSelf) === 1 && this.mode === 'on') continue;
+    for (const [table, column] of rows) {
       const sql = `SELECT 1 FROM ${quoteAlways(String(table))} WHERE ${quoteAlways(String(column))} NOTNULL LIMIT 1`;
       if ((await this.connection.run(sql, [], this.options)).rows.length > 0) return String(table);
     }

@@ -1,6 +1,7 @@
 /** Operators' scripts on both engines, compared with the `sqlite3` shell. */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { dumpDatabase } from '../copy/sql-dump.fixture.js';
 import { dropContents } from '../copy/write-contents.js';
 import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import { inBulkTransaction } from './bulk-transaction.js';
@@ -21,6 +22,14 @@ const REBUILD = `CREATE TABLE new_sites (id INTEGER PRIMARY KEY, name TEXT NOT N
   ALTER TABLE new_sites RENAME TO sites;`;
 const OFF = 'PRAGMA foreign_keys = OFF;';
 const ON = 'PRAGMA foreign_keys = ON;';
+const MIXED = 'cannot turn foreign keys on or off between its writes';
+const LEGACY = `CREATE TABLE t (a CHECK (a <> "bad"), b); INSERT INTO t VALUES ('one', 'old');
+  CREATE VIEW outer_view AS SELECT c || "?" AS c FROM inner_view;
+  CREATE VIEW inner_view AS SELECT b || "!" AS c FROM t;
+  CREATE INDEX i ON t (a) WHERE b = "old";
+  CREATE VIRTUAL TABLE search USING fts5(body);
+  CREATE TRIGGER g AFTER INSERT ON t BEGIN UPDATE t SET b = "new" WHERE b ISNULL; END;`;
+const DEFINITIONS = `SELECT group_concat(sql) FROM (SELECT sql FROM sqlite_master WHERE instr(sql, '"') ORDER BY name);`;
 const STATE = `SELECT (SELECT group_concat(name) FROM (SELECT name FROM sqlite_master WHERE name NOT LIKE 'sqlite%' ORDER BY 1))
   || ' ' || ifnull((SELECT group_concat(id || name) FROM sites), '')
   || ' ' || ifnull((SELECT group_concat(id || '>' || site) FROM devices), '')`;
@@ -29,11 +38,11 @@ describe.each(ENGINES)('a script on $name', ({ open }) => {
   let database: OpenDatabase;
   beforeAll(async () => void (database = await open()));
   afterAll(() => database.close());
-  beforeEach(() =>
+  const dropAll = () =>
     inBulkTransaction(database.engine, signal, (connection, limits) =>
       dropContents(connection, () => true, limits),
-    ),
-  );
+    );
+  beforeEach(dropAll);
 
   const run = (sql: string, transaction = false) =>
     runSqlBatch(database.engine, sql, { signal, transaction });
@@ -51,8 +60,12 @@ describe.each(ENGINES)('a script on $name', ({ open }) => {
       `PRAGMA foreign_keys = 0; DELETE FROM sites WHERE id = 1;`,
       `PRAGMA foreign_keys = 1; DELETE FROM sites WHERE id = 1;`,
       `${OFF} BEGIN; ${ON} DELETE FROM sites WHERE id = 1; COMMIT;`,
-      `INSERT INTO sites VALUES (3, 'east'); PRAGMA defer_foreign_keys = ON; ${OFF} ${REBUILD} ${ON}
-       PRAGMA defer_foreign_keys = OFF; UPDATE sites SET name = upper(name); DELETE FROM devices WHERE id = 1;`,
+      `ALTER TABLE devices ADD COLUMN label TEXT; PRAGMA defer_foreign_keys = ON; ${OFF} ${REBUILD} ${ON}
+       PRAGMA defer_foreign_keys = OFF; CREATE INDEX by_name ON sites (name);`,
+      `${ON} BEGIN; ${OFF} DELETE FROM sites WHERE id = 1; COMMIT;`,
+      `${OFF} SAVEPOINT "Point"; ${REBUILD} RELEASE point; ${ON}`,
+      `SAVEPOINT a; DELETE FROM sites; ROLLBACK TO a; SAVEPOINT a; RELEASE a; DELETE FROM devices; RELEASE SAVEPOINT a;`,
+      `SAVEPOINT a; DELETE FROM devices WHERE id = 1; COMMIT; SAVEPOINT b; DELETE FROM devices; ROLLBACK;`,
       `${ON} BEGIN; DELETE FROM sites; ROLLBACK; BEGIN IMMEDIATE; DELETE FROM sites WHERE id = 2; END;`,
       `PRAGMA synchronous = OFF; PRAGMA journal_mode = MEMORY; DELETE FROM devices;`,
     ])('has the result of the shell: %s', async (script) => {
@@ -91,9 +104,42 @@ describe.each(ENGINES)('a script on $name', ({ open }) => {
       expect(await valueOf('SELECT id FROM jobs')).toBe(42);
     });
 
+    it('resets every counter in a script that creates no table', async () => {
+      await run(`CREATE TABLE jobs (id INTEGER PRIMARY KEY AUTOINCREMENT);
+        INSERT INTO jobs VALUES (41); DELETE FROM jobs; ${SITES}`);
+      await run('DELETE FROM sites; DELETE FROM sqlite_sequence', transaction);
+      expect(await valueOf('SELECT count(*) FROM sqlite_sequence')).toBe(0);
+    });
+
+    it.each([
+      ['the shell', async () => shell(`${LEGACY}\n.dump`)],
+      [
+        'the daemon',
+        async () => {
+          await run(`PRAGMA writable_schema = ON; ${LEGACY}`);
+          const dump = await dumpDatabase(database.engine, { schemaOnly: false, signal });
+          await dropAll();
+          return dump;
+        },
+      ],
+    ])('loads a dump of %s whose definitions have double-quoted strings', async (_tool, dump) => {
+      await run(await dump(), transaction);
+      await run(`INSERT INTO t (a) VALUES ('two')`);
+      expect(await valueOf('SELECT group_concat(c) FROM outer_view')).toBe('old!?,new!?');
+      expect(await valueOf(DEFINITIONS)).toBe(shell(`${LEGACY} ${DEFINITIONS}`).trimEnd());
+      await expect(run(`INSERT INTO t (a) VALUES ('bad')`)).rejects.toThrow('CHECK');
+    });
+
     it.each([
       ['DELETE FROM devices; BEGIN; DELETE FROM sites', 'leaves its transaction open'],
       ['DELETE FROM devices; COMMIT', 'cannot commit - no transaction is active'],
+      ['DELETE FROM devices; SAVEPOINT a; RELEASE b', 'no such savepoint: b'],
+      [`BEGIN; ${OFF} DELETE FROM devices; ${ON} DELETE FROM sites; COMMIT`, MIXED],
+      [`${ON} BEGIN; ${OFF} ${REBUILD} COMMIT`, 'would also delete'],
+      [
+        `PRAGMA foreign_keys=OFF; BEGIN TRANSACTION; ${REBUILD} CREATE INDEX i ON sites ("nmae"); COMMIT`,
+        'no such column: nmae',
+      ],
       ['DELETE FROM devices; VACUUM', 'VACUUM was not sent'],
       ['PRAGMA journal_mode = DELETE', 'was not sent'],
       ['DROP TABLE sites', 'Start the script with "PRAGMA foreign_keys = OFF;" to keep them'],
@@ -137,8 +183,8 @@ describe.each(ENGINES)('a script on $name', ({ open }) => {
 
   it.each([
     [`${OFF} BEGIN; ${REBUILD} COMMIT; SELECT broken`, 'no such column'],
-    [`${OFF} ${REBUILD} ${ON} INSERT INTO devices VALUES (4, 9)`, 'FOREIGN KEY constraint failed'],
-    [`${OFF} ${REBUILD} ${ON} REPLACE INTO sites VALUES (1, '')`, 'in a separate transaction'],
+    [`${OFF} ${REBUILD} ${ON} UPDATE sites SET id = 7 WHERE id = 1`, MIXED],
+    [`INSERT INTO sites VALUES (3, 'east'); ${OFF} ${REBUILD}`, MIXED],
   ])('in one transaction, is rolled back as a whole: %s', async (script, message) => {
     await run(SITES + DEVICES);
     await expect(run(script, true)).rejects.toThrow(message);

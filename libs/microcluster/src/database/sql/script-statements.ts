@@ -1,7 +1,8 @@
 /** Splits a script of any size into statements, holding only a part of it in memory. */
 import { splitStatements, type StatementText } from '@microcluster/dqlite/internal';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
-import { rejectHiddenLines } from './sql-splitter.js';
+import { textParts } from './json-parts.js';
+import { describeStatement, rejectHiddenLines } from './sql-splitter.js';
 
 /** In characters. A statement is held in memory with all of its tokens. */
 const MAX_STATEMENT_LENGTH = 16 * 1024 * 1024;
@@ -17,7 +18,7 @@ export interface ScriptStatement extends StatementText {
  * @throws InvalidValueError if a statement is too long, or as {@link rejectHiddenLines} does
  */
 export async function* scriptStatements(
-  chunks: AsyncIterable<string>,
+  chunks: AsyncIterable<string> | Iterable<string>,
   maxLength: number = MAX_STATEMENT_LENGTH,
 ): AsyncGenerator<ScriptStatement, void, undefined> {
   let pending = '';
@@ -54,6 +55,16 @@ export async function* scriptStatements(
   }
   rejectHiddenLines(pending);
   yield* take(splitStatements(pending));
+}
+
+/** Whether a statement of `script` has rows for the operator to read. A pragma that assigns a value has none. */
+export async function printsRows(script: string): Promise<boolean> {
+  for await (const statement of scriptStatements(textParts(script))) {
+    const { returnsRows, opening } = describeStatement(statement);
+    const assigns = opening[0] === 'PRAGMA' && statement.tokens.some(({ text }) => text === '=');
+    if (returnsRows && !assigns) return true;
+  }
+  return false;
 }
 
 function startOf({ tokens }: StatementText): number {

@@ -1,6 +1,7 @@
 /** What a statement of an operator's script means for the script's transactions and foreign keys. */
 import {
   foldName,
+  is,
   keyword,
   nameOf,
   parseSql,
@@ -11,14 +12,16 @@ import { errorMessage } from '../../errors/causes.js';
 import { badRequest } from '../../errors/microcluster-error.js';
 import { describeStatement, type SqlStatement } from './sql-splitter.js';
 
+export type Control = 'begin' | 'commit' | 'rollback';
+
 export interface ScriptStep extends SqlStatement {
   /** Such as `INSERT`, also after WITH. */
   readonly verb: string;
   /** The words before {@link target}, such as `INSERT OR REPLACE INTO`. Empty if the statement cannot write. */
   readonly action: string;
-  /** The table, the other object or the pragma that the statement names, in lowercase. */
+  /** The table, the other object, the pragma or the savepoint that the statement names, in lowercase. */
   readonly target: string;
-  readonly control: 'begin' | 'commit' | 'rollback' | 'savepoint' | undefined;
+  readonly control: Control | 'savepoint' | 'release' | 'rollback to' | undefined;
   /** The argument of a pragma, without quotes. */
   readonly argument: string | undefined;
   /** Counted from 1. Only a script in a file has it. */
@@ -28,12 +31,14 @@ export interface ScriptStep extends SqlStatement {
 export function stepOf(text: StatementText & { readonly line?: number }): ScriptStep {
   const statement = describeStatement(text);
   const { verb, action = '', target } = statementHead(text);
+  const control = controlOf(statement);
+  const name = control === undefined ? target?.name : nameOf(parseSql(text.sql).at(-1));
   return {
     ...statement,
     verb,
     action,
-    target: foldName(target?.name ?? ''),
-    control: controlOf(statement),
+    target: foldName(name ?? ''),
+    control,
     argument: verb === 'PRAGMA' ? argumentOf(text.sql) : undefined,
     line: text.line,
   };
@@ -47,9 +52,11 @@ function controlOf({ opening }: SqlStatement): ScriptStep['control'] {
     case 'END':
       return 'commit';
     case 'ROLLBACK':
-      return opening[1] === 'TO' || opening[2] === 'TO' ? undefined : 'rollback';
+      return opening[1] === 'TO' || opening[2] === 'TO' ? 'rollback to' : 'rollback';
     case 'SAVEPOINT':
       return 'savepoint';
+    case 'RELEASE':
+      return 'release';
     default:
       return undefined;
   }
@@ -74,15 +81,16 @@ export function foreignKeysSetBy({ verb, target, argument }: ScriptStep): 'on' |
   return /^(?:on|yes|true|\+?(?:0x)?0*[1-9].*)$/i.test(argument) ? 'on' : 'off';
 }
 
-/** Whether the statement changes an application's rows or tables, so that its effect depends on the foreign keys. */
+/** Whether the statement changes an application's rows or tables. */
 export function changesTable({ action, target }: ScriptStep): boolean {
   const changes = /^(?:INSERT|REPLACE|UPDATE|DELETE|DROP TABLE|ALTER TABLE)/.test(action);
   return changes && !target.startsWith('sqlite_');
 }
 
-/** Whether the statement can delete rows of its target, which runs the `ON DELETE` actions of other tables. */
-export function deletesRows({ action }: ScriptStep): boolean {
-  return /^(?:DELETE|DROP TABLE)|REPLACE/.test(action);
+/** Whether the statement's effect depends on `PRAGMA foreign_keys`. A rename does under `legacy_alter_table`. */
+export function dependsOnKeys(step: ScriptStep): boolean {
+  if (step.verb !== 'ALTER') return changesTable(step);
+  return parseSql(step.sql).some((node) => is(node, 'RENAME', 'REFERENCES'));
 }
 
 /** The error of a statement, in the protocol's format. @param position where the statement is in its script */

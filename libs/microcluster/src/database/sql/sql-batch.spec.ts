@@ -64,6 +64,12 @@ describe('results', () => {
     expect(await names()).toEqual(['a']);
   });
 
+  it('have the type "select" for every pragma', async () => {
+    expect(await batch('PRAGMA foreign_keys = OFF')).toEqual([
+      { type: 'select', columns: [], rows: null, rows_affected: 0 },
+    ]);
+  });
+
   it('hold large integers exactly, and blobs as strings', async () => {
     await batch(`INSERT INTO t (id, data) VALUES (9007199254740993, X'616263')`);
 
@@ -123,7 +129,8 @@ describe('transactions', () => {
     await batch(
       `BEGIN; INSERT INTO t (name) VALUES ('a'); SAVEPOINT s; INSERT INTO t (name) VALUES ('b'); ROLLBACK TO s; RELEASE s; COMMIT`,
     );
-    expect(await names()).toEqual(['a']);
+    await batch(`SAVEPOINT unreleased; INSERT INTO t (name) VALUES ('c')`, true);
+    expect(await names()).toEqual(['a', 'c']);
   });
 
   it.each([
@@ -131,7 +138,7 @@ describe('transactions', () => {
     ['BEGIN; BEGIN', /cannot start a transaction within a transaction/],
     ['COMMIT', /cannot commit - no transaction is active/],
     ['ROLLBACK', /cannot rollback - no transaction is active/],
-    ['SAVEPOINT s', /a savepoint needs an open transaction/],
+    ['SAVEPOINT s', /leaves its transaction open/],
   ])('are rejected with status 400 if they are invalid: %s', async (query, message) => {
     await expect(batch(query)).rejects.toMatchObject({
       status: 400,

@@ -15,7 +15,13 @@ import {
   type Script,
   type ScriptPlan,
 } from './script-plan.js';
-import { foreignKeysSetBy, stepFailure, stepOf, type ScriptStep } from './script-step.js';
+import {
+  foreignKeysSetBy,
+  stepFailure,
+  stepOf,
+  type Control,
+  type ScriptStep,
+} from './script-step.js';
 import { rejectHiddenLines } from './sql-splitter.js';
 
 /** The options of a batch. */
@@ -37,6 +43,7 @@ export interface StepContext {
   readonly connection: AnyConnection;
   readonly options: CallOptions & { readonly signal: AbortSignal };
   readonly inTransaction: boolean;
+  readonly holdsWriteLock: boolean;
 }
 
 /** Sends the statements of a batch, and handles their results. */
@@ -95,13 +102,15 @@ const OWN_TRANSACTION = 'microcluster_script';
 class BatchRun {
   private readonly single: boolean;
   private readonly callOptions: StepContext['options'];
-  private readonly state: ScriptState;
+  private readonly state = new ScriptState();
   /** Absent in a read-only batch, whose connection rejects every pragma. */
   private readonly keys: ScriptKeys | undefined;
   /** The number of the current statement, counted from 1. */
   private number = 0;
   /** Whether a statement has been committed, so that a failure no longer undoes everything. */
   private hasCommitted = false;
+  /** Whether the latest transaction has taken the write lock. */
+  private hasLocked = false;
 
   constructor(
     private readonly connection: AnyConnection,
@@ -112,8 +121,7 @@ class BatchRun {
     const { signal, deadlineMs } = options;
     this.single = options.transaction === true;
     this.callOptions = { signal, ...(deadlineMs !== undefined && { deadlineMs }) };
-    this.state = new ScriptState(this.single);
-    if (!options.readOnly) this.keys = new ScriptKeys(connection, this.callOptions, isLoad);
+    if (!options.readOnly) this.keys = new ScriptKeys(connection, this.callOptions);
   }
 
   /** A foreign key that the last statement breaks stays broken, so that is no reason to restart. */
@@ -122,11 +130,14 @@ class BatchRun {
   }
 
   private get inTransaction(): boolean {
-    return this.single || this.state.inTransaction;
+    return this.single || this.state.openedBy !== undefined;
   }
 
   async all(script: Script, handler: BatchHandler): Promise<void> {
     await handler.start(this.plan.total);
+    // Only this setting accepts a stored definition that has a string in double quotes.
+    if (this.plan.isDump && !this.options.readOnly)
+      await this.connection.run('PRAGMA writable_schema = ON', [], this.callOptions);
     if (this.single) await this.begin('immediate');
     for await (const step of script()) {
       this.number += 1;
@@ -144,20 +155,22 @@ class BatchRun {
 
   private async one(given: ScriptStep, handler: BatchHandler): Promise<void> {
     const { connection, callOptions: options, keys, state } = this;
-    state.advance(given);
-    const isApplied = (await this.control(given)) || (keys && foreignKeysSetBy(given));
+    const control = state.advance(given);
+    if (control !== undefined) await this.control(control, given);
+    const isApplied =
+      (control && given.control !== 'savepoint') || (keys && foreignKeysSetBy(given));
     const step = isApplied ? undefined : adaptToCluster(given, this.plan);
     if (step === undefined) return handler.handle(given, undefined);
     const { inTransaction } = this;
     if (!inTransaction) await keys?.use(state.keys === 'off' ? 'off' : 'on');
     await keys?.beforeStep(step, state.keys);
-    await handler.handle(step, { connection, options, inTransaction });
+    this.hasLocked ||= step.action !== '';
+    const holdsWriteLock = inTransaction && this.hasLocked && !this.options.readOnly;
+    await handler.handle(step, { connection, options, inTransaction, holdsWriteLock });
     this.hasCommitted ||= !inTransaction && classify(step.sql).writes;
   }
 
-  /** Runs the statement if it begins or ends a transaction. @returns whether it does */
-  private async control({ control, opening }: ScriptStep): Promise<boolean> {
-    if (control === undefined || control === 'savepoint') return false;
+  private async control(control: Control, { opening }: ScriptStep): Promise<void> {
     if (this.single) {
       // Use a savepoint only if necessary, because SQLite copies every page that changes after it.
       if (this.plan.hasRollback) await this.controlNested(control);
@@ -165,10 +178,9 @@ class BatchRun {
       await this.begin(opening[1] === 'DEFERRED' ? 'deferred' : 'immediate');
     } else if (control === 'commit') await this.commit();
     else await this.connection.rollback(this.callOptions);
-    return true;
   }
 
-  private async controlNested(control: 'begin' | 'commit' | 'rollback'): Promise<void> {
+  private async controlNested(control: Control): Promise<void> {
     const verbs = {
       begin: ['SAVEPOINT'],
       commit: ['RELEASE'],
@@ -180,8 +192,10 @@ class BatchRun {
   }
 
   private async begin(mode: 'immediate' | 'deferred'): Promise<void> {
-    await this.keys?.use(this.isLoad ? 'checked' : (this.plan.keyModes.get(this.number) ?? 'on'));
+    const planned = this.plan.withoutKeys.has(this.number) ? 'off' : 'on';
+    await this.keys?.use(this.isLoad ? 'checked' : planned);
     await this.connection.begin(mode, this.callOptions);
+    this.hasLocked = mode === 'immediate';
     await this.keys?.afterBegin();
   }
 

@@ -1,9 +1,9 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import { ResultLimits } from './result-limits.js';
 import { limits, runSqlBatch, runSqlStream } from './sql-batch.fixture.js';
 import { previewSqlBatch } from './sql-preview.js';
-import { writeSqlStream } from './sql-results.js';
+import { jsonCell, writeSqlStream } from './sql-results.js';
 
 const { signal } = new AbortController();
 const ENDLESS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
@@ -57,6 +57,70 @@ describe.each(ENGINES)('results on $name', ({ name, open }) => {
       { columns: ['column1'] },
       { rows_affected: 0 },
     ]);
+  });
+
+  it.each([
+    ['SELECT true, 1 AS column2, false, 2 AS "True"', ['true', 'column2', 'false', 'True']],
+    ['SELECT 1 AS "12", 2 AS "12:30", 3 AS a, 4 AS "a:1"', ['12', '12:30', 'a', 'a:1']],
+    ['SELECT 1 AS "__proto__", * FROM (SELECT 2 AS b)', ['__proto__', 'b']],
+    ['SELECT id, id, id, id, id, id FROM t', ['id', 'id', 'id', 'id', 'id', 'id']],
+  ])('have the column names of %s', async (query, columns) => {
+    expect((await stream(query))[1]).toEqual({ columns });
+  });
+
+  it.each(['', 'ORDER BY i DESC'])('evaluate an expression once for each row %s', async (order) => {
+    const rows = await rowsOf(`CREATE TEMP VIEW coin AS
+      SELECT value AS i, iif(random() > 0, 1, 'x') AS side FROM json_each('[${Array(64).fill(0)}]');
+      SELECT side FROM coin ${order}`);
+    expect(new Set(rows.map((row) => JSON.stringify(row)))).toEqual(
+      new Set(['[{"sql":"1"}]', '["x"]']),
+    );
+  });
+
+  it.each([
+    'SELECT id, v FROM t UNION ALL SELECT flag, at FROM t',
+    'WITH w AS (SELECT * FROM t) SELECT flag, at, v FROM w UNION SELECT 5, 7, flag FROM w ORDER BY 2 DESC',
+    'SELECT * FROM (SELECT id FROM t UNION ALL SELECT flag FROM t)',
+    'SELECT flag, (SELECT max(at) FROM t), at FROM t ORDER BY id DESC',
+    'VALUES (2) UNION ALL SELECT flag FROM t',
+  ])('for Go clients are converted as those of the plain query: %s', async (query) => {
+    await stream(`INSERT INTO t VALUES (42, 'a', '2024-01-02 03:04:05', 1), (43, 1.5, NULL, NULL)`);
+    const { rows } = await database.engine.run(query);
+    const { Results } = await runSqlBatch(database.engine, query, { signal });
+    expect(Results?.[0]?.rows).toEqual(
+      rows.map((row) => row.map((cell) => JSON.parse(String(jsonCell(cell))))),
+    );
+  });
+
+  describe('while another operator reads a result', () => {
+    const LARGE = `${ENDLESS} SELECT i FROM n LIMIT 600`;
+    let other: PromiseWithResolvers<void>;
+    beforeEach(() => {
+      other = Promise.withResolvers();
+      void limits.inTurn(signal, () => other.promise);
+      return () => other.resolve();
+    });
+
+    it.each([
+      ['SELECT 1', 1],
+      [`INSERT INTO t (v) VALUES ('a') RETURNING v`, 1],
+      [`BEGIN; ${LARGE}; COMMIT`, 600],
+      [`BEGIN DEFERRED; DELETE FROM t; ${LARGE}; COMMIT`, 600],
+    ])('do not wait if they are small, or hold the write lock: %s', async (query, length) => {
+      expect(await rowsOf(query)).toHaveLength(length);
+    });
+
+    it.each([
+      [LARGE, 600],
+      [`BEGIN DEFERRED; SELECT zeroblob(1e5); COMMIT`, 1],
+    ])('wait if they are large: %s', async (query, length) => {
+      const inTurn = vi.spyOn(limits, 'inTurn');
+      onTestFinished(() => inTurn.mockRestore());
+      const rows = rowsOf(query);
+      await expect.poll(() => inTurn).toHaveBeenCalled();
+      other.resolve();
+      expect(await rows).toHaveLength(length);
+    });
   });
 
   it('have long values whole', async () => {

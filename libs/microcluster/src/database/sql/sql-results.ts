@@ -60,6 +60,8 @@ export async function writeSqlBatch(
             return writeArray(output, prefix, cells);
           },
         };
+        // A pragma is a query in this format, even if the batch applies it itself.
+        if (step.returnsRows) await reader.columns([]);
         const affected = context ? await readStep(context, step, reader) : 0;
         await output.write(
           `${hasRows ? ']' : `${before}${head}null`},"rows_affected":${affected}}`,

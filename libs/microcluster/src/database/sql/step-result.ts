@@ -1,13 +1,29 @@
 /** Runs one statement of an operator, and reads its result in bounded memory. */
-import { is, parseSql } from '@microcluster/dqlite/internal';
+import { is, parseSql, split, textOf } from '@microcluster/dqlite/internal';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
-import { conversionCheck, explainCheck, sizeCheckSql } from './result-checks.js';
+import {
+  conversionChecks,
+  explainCheck,
+  isOversized,
+  sizeCheckSql,
+  typesOf,
+} from './result-checks.js';
 import { resultColumns } from './result-columns.js';
 import { readReturning } from './returning-result.js';
-import { deliver, RESULT, type ResultReader } from './result-reader.js';
+import { deliver, RESULT, type CellFormat, type ResultReader } from './result-reader.js';
 import type { ScriptStep } from './script-step.js';
 import type { StepContext } from './sql-batch.js';
 import { quoteText } from './sql-literals.js';
+
+interface Bounds {
+  /** Later rows are not read. */
+  readonly rows?: number;
+  /** A larger row fails the query. */
+  readonly rowBytes?: number;
+}
+
+/** A result below these bounds does not wait for other readers. */
+const SMALL = { rows: 500, rowBytes: 8192 } as const satisfies Bounds;
 
 /**
  * @returns the number of affected rows
@@ -25,11 +41,9 @@ export async function readStep<Cell>(
     if (step.returnsRows) await deliver(result, reader, reader.format.parsePlain);
     return result.rowsAffected;
   }
-  // Compile the statement alone first, so that an error refers to the operator's text.
-  await connection.run(`EXPLAIN QUERY PLAN ${query ?? step.sql}`, [], options);
   try {
     if (query === undefined) return await readReturning(context, step, reader);
-    await reader.limits.inTurn(options.signal, () => readQuery(context, query, reader));
+    await readQuery(context, query, reader);
     return 0;
   } catch (error) {
     throw explainCheck(error, reader.limits);
@@ -48,11 +62,37 @@ async function readQuery<Cell>(
   query: string,
   reader: ResultReader<Cell>,
 ): Promise<void> {
-  const { connection, options } = context;
+  const { connection, options, holdsWriteLock } = context;
+  const { format, limits } = reader;
   const names = await resultColumns(context, query);
-  await reader.columns(names);
   const columns = names.map((_, at) => `c${at}`);
-  const sql = await wrap(context, query, columns, reader);
+  const wrapped = (bounds: Bounds): Promise<string> =>
+    wrap(context, query, columns, format, bounds);
+  const read = async (bounds: Bounds): Promise<void> => {
+    await reader.columns(names);
+    await streamRows(context, await wrapped(bounds), columns, reader);
+  };
+  if (format.maxRows) return read({ rows: format.maxRows(columns.length) });
+  // Never wait with the write lock, which would stop the application's writes. Only one reader can hold it.
+  if (holdsWriteLock) return read({ rowBytes: limits.maxBytes });
+  if (limits.isBusy) {
+    const small = await connection
+      .run(await wrapped(SMALL), [], options)
+      .catch((error: unknown) => {
+        if (!isOversized(error)) throw error;
+      });
+    if (small && small.rows.length < SMALL.rows)
+      return deliver({ ...small, columns: names }, reader, format.parse);
+  }
+  await limits.inTurn(options.signal, () => read({ rowBytes: limits.maxBytes }));
+}
+
+async function streamRows<Cell>(
+  { connection, options }: StepContext,
+  sql: string,
+  columns: readonly string[],
+  reader: ResultReader<Cell>,
+): Promise<void> {
   const failed = new AbortController();
   const signal = anySignal(options.signal, failed.signal);
   for await (const row of connection.stream(sql, [], { ...options, signal })) {
@@ -71,23 +111,26 @@ async function wrap<Cell>(
   context: StepContext,
   query: string,
   columns: readonly string[],
-  { format: { select, maxRows }, limits }: ResultReader<Cell>,
+  { select }: CellFormat<Cell>,
+  { rows, rowBytes }: Bounds,
 ): Promise<string> {
-  const checks = maxRows === undefined ? [sizeCheckSql(columns, limits.maxBytes)] : [];
-  if (select === undefined) {
-    const check = await conversionCheck(context, query, columns.length);
-    checks.push(...columns.flatMap((column, at) => check(column, at) ?? []));
-  }
-  const list = [
-    ...checks.map((check, at) => `${check} AS k${at}`),
-    ...columns.map((column) => `${select?.(column) ?? column} AS ${column}`),
-  ];
-  // OFFSET keeps SQLite from flattening the query, which would evaluate random() several times for one value, and check
-  // rows beyond the query's LIMIT. Avoid it otherwise, because it copies each value and makes a sort much slower.
-  const isSealed =
-    maxRows !== undefined ||
-    /random/i.test(query) ||
-    parseSql(query).some((node) => is(node, 'LIMIT'));
-  const sealed = `(SELECT * FROM ${RESULT} LIMIT ${maxRows?.(columns.length) ?? -1} OFFSET 0)`;
-  return `WITH ${RESULT}(${columns.join()}) AS (${query}) SELECT ${list.join()} FROM ${isSealed ? sealed : RESULT}`;
+  const nodes = parseSql(query);
+  // A compound has the declared types of its first SELECT, but those of its last one when it is a subquery.
+  const first = textOf(split(nodes, /^(?:UNION|INTERSECT|EXCEPT)$/)[0] ?? []);
+  const conversions = select ? [] : await conversionChecks(context, first, columns);
+  const size = rowBytes === undefined ? undefined : sizeCheckSql(columns, rowBytes);
+  const values = columns.map((column, at) => {
+    const value = select?.(column) ?? `+${column}`;
+    const checks = [at === 0 ? size : undefined, conversions[at]].filter(Boolean);
+    return `${checks.length === 0 ? value : `coalesce(${checks.join()}, ${value})`} AS ${column}`;
+  });
+  // OFFSET keeps SQLite from flattening the query, which would evaluate an expression several times for one value. It
+  // does not flatten a sort in any case, and OFFSET would make one without a LIMIT much slower.
+  const has = (word: string): boolean => nodes.some((node) => is(node, word));
+  const source =
+    has('ORDER') && !has('LIMIT') && rows === undefined
+      ? RESULT
+      : `(SELECT * FROM ${RESULT} LIMIT ${rows ?? -1} OFFSET 0)`;
+  const types = conversions.some(Boolean) ? typesOf(first, columns) : '';
+  return `WITH ${RESULT}(${columns.join()}) AS (${query}) ${types} SELECT ${values.join()} FROM ${source}`;
 }

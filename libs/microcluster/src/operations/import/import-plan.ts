@@ -121,7 +121,8 @@ function withoutExcluded(file: readonly SchemaObject[], names: readonly string[]
   const excluded = names.flatMap((name) => {
     const named = file.filter((object) => foldName(object.name) === foldName(name));
     const found = named.find(({ type }) => type !== 'trigger') ?? named[0];
-    if (found === undefined) throw importConflict(`The file has no table "${name}" to exclude.`);
+    if (found === undefined)
+      throw importConflict(`The file has no table, view, index or trigger "${name}" to exclude.`);
     return [found, ...shadowTablesOf(found, file)];
   });
   return without(file, excluded).filter((object) => !excluded.includes(object));

@@ -136,7 +136,9 @@ describe.each(ENGINES)('on $name', ({ open }) => {
       await expect(run()).rejects.toThrow(
         'These tables already have rows: "a" (1), "b" (1). Pass --replace',
       );
-      await expect(run({ exclude: ['c'] })).rejects.toThrow('has no table "c" to exclude');
+      await expect(run({ exclude: ['c'] })).rejects.toThrow(
+        'has no table, view, index or trigger "c" to exclude',
+      );
       expect((await run({ replace: true, exclude: ['B'] })).notes).toEqual([
         'Deleted the previous rows of: "a" (1)',
       ]);
@@ -204,6 +206,17 @@ describe.each(ENGINES)('on $name', ({ open }) => {
         message: expect.stringContaining(message),
       });
       expect(await dump()).toBe(before);
+    });
+
+    it('keeps definitions that have double-quoted strings', async () => {
+      inFile(`CREATE TABLE t (a CHECK (a <> "bad"), b, c AS (b || "!") STORED, d AS (c || "?"));
+        INSERT INTO t VALUES (1, 'old');
+        CREATE INDEX i ON t (a) WHERE b = "old"; CREATE VIEW v AS SELECT d || "." FROM t;
+        CREATE TRIGGER g AFTER INSERT ON t BEGIN UPDATE t SET b = "new" WHERE b ISNULL; END`);
+      expect((await run()).notes).toEqual([expect.stringMatching(/^Created tables/)]);
+      await inCluster('INSERT INTO t (a) VALUES (2)');
+      expect(await select('SELECT * FROM v')).toEqual([['old!?.'], ['new!?.']]);
+      await expect(inCluster(`INSERT INTO t (a) VALUES ('bad')`)).rejects.toThrow('CHECK');
     });
 
     describe("with the application's own extensions", () => {
