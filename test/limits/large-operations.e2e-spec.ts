@@ -75,6 +75,18 @@ describe.runIf(canLimitMemory)('with little memory', () => {
     expect(limits[0].kills).toBe(0);
   });
 
+  it('refuses an oversized row to several operators at once', async () => {
+    const { cluster, limits } = await machines([{ memory: 512 }]);
+    const [c1] = cluster.members;
+    await form(cluster, [c1]);
+    await valueOf(c1, CREATE);
+    await valueOf(c1, insertRows(1, 'zeroblob(50e6)'));
+
+    const replies = await Promise.all(Array.from({ length: 4 }, () => sql(c1, 'SELECT * FROM t')));
+    expect(replies.map(({ status }) => status)).toEqual([400, 400, 400, 400]);
+    expect(limits[0].kills).toBe(0);
+  });
+
   it('rejects new rows through a member that is much smaller than the others', async () => {
     const { cluster, limits } = await machines([400, 2000, 2000].map((memory) => ({ memory })));
     const [c1, c2] = cluster.members;

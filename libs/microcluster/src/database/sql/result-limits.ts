@@ -12,10 +12,13 @@ const MAX_ROW_BYTES = 64 * MIB;
 /** A streamed result buffers up to 32 MiB, in addition to the copies of its current row. */
 const MEMORY_PER_READER = 512 * MIB;
 const MAX_READERS = 8;
+/** The database copies an oversized row before it rejects it, which takes less time than this. */
+const SLOW_QUERY_MS = 1000;
 
 export class ResultLimits {
   /** The largest row of a streamed result, and the largest result that is not streamed. */
   readonly maxBytes: number;
+  private readonly starts: ConcurrencyLimiter;
   private readonly readers: ConcurrencyLimiter;
   /** Negative while readers wait. */
   private freeTurns: number;
@@ -24,8 +27,14 @@ export class ResultLimits {
   constructor(memory: number) {
     this.maxBytes = Math.min(Math.ceil((memory * ROW_SHARE) / MIB) * MIB, MAX_ROW_BYTES);
     const concurrency = Math.min(Math.ceil(memory / MEMORY_PER_READER), MAX_READERS);
+    this.starts = new ConcurrencyLimiter({ concurrency, slowMs: SLOW_QUERY_MS });
     this.readers = new ConcurrencyLimiter({ concurrency, slowMs: BULK_STATEMENT_TIMEOUT_MS });
     this.freeTurns = concurrency;
+  }
+
+  /** Runs `query` when the earlier queries have ended, or have turned out to be slow. */
+  paced<T>(signal: AbortSignal, query: () => Promise<T>): Promise<T> {
+    return runLimited(this.starts, signal, query);
   }
 
   /** Whether {@link inTurn} would wait. */
@@ -34,22 +43,9 @@ export class ResultLimits {
   }
 
   /** Runs `read` when few enough other results are being read. The caller must neither hold nor need the write lock. */
-  async inTurn<T>(signal: AbortSignal, read: () => Promise<T>): Promise<T> {
-    const turn = Promise.withResolvers<void>();
-    const done = Promise.withResolvers<void>();
-    void this.readers.run(() => {
-      turn.resolve();
-      return done.promise;
-    });
+  inTurn<T>(signal: AbortSignal, read: () => Promise<T>): Promise<T> {
     this.freeTurns -= 1;
-    try {
-      await untilAbort(turn.promise, signal);
-      // After an abort, the first call to the database reports it.
-      return await read();
-    } finally {
-      this.freeTurns += 1;
-      done.resolve();
-    }
+    return runLimited(this.readers, signal, read).finally(() => (this.freeTurns += 1));
   }
 
   /** @param subject the start of the message, such as `a row is` */
@@ -58,6 +54,27 @@ export class ResultLimits {
     return badRequest(
       `${subject} larger than ${limit}, the limit for this member's memory; ${advice}`,
     );
+  }
+}
+
+/** Like `limiter.run(work)`, but an abort ends the wait. */
+async function runLimited<T>(
+  limiter: ConcurrencyLimiter,
+  signal: AbortSignal,
+  work: () => Promise<T>,
+): Promise<T> {
+  const turn = Promise.withResolvers<void>();
+  const done = Promise.withResolvers<void>();
+  void limiter.run(() => {
+    turn.resolve();
+    return done.promise;
+  });
+  try {
+    await untilAbort(turn.promise, signal);
+    // After an abort, the first call to the database reports it.
+    return await work();
+  } finally {
+    done.resolve();
   }
 }
 

@@ -1,6 +1,7 @@
 /** Runs one statement of an operator, and reads its result in bounded memory. */
 import { is, parseSql, split, textOf } from '@microcluster/dqlite/internal';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import type { AnyResult } from './any-connection.js';
 import {
   conversionChecks,
   explainCheck,
@@ -62,29 +63,40 @@ async function readQuery<Cell>(
   query: string,
   reader: ResultReader<Cell>,
 ): Promise<void> {
-  const { connection, options, holdsWriteLock } = context;
+  const { options, holdsWriteLock } = context;
   const { format, limits } = reader;
   const names = await resultColumns(context, query);
   const columns = names.map((_, at) => `c${at}`);
   const wrapped = (bounds: Bounds): Promise<string> =>
     wrap(context, query, columns, format, bounds);
-  const read = async (bounds: Bounds): Promise<void> => {
+  const rows = format.maxRows?.(columns.length);
+  const read = async (): Promise<void> => {
     await reader.columns(names);
-    await streamRows(context, await wrapped(bounds), columns, reader);
+    const sql = await wrapped(rows === undefined ? { rowBytes: limits.maxBytes } : { rows });
+    await streamRows(context, sql, columns, reader);
   };
-  if (format.maxRows) return read({ rows: format.maxRows(columns.length) });
   // Never wait with the write lock, which would stop the application's writes. Only one reader can hold it.
-  if (holdsWriteLock) return read({ rowBytes: limits.maxBytes });
-  if (limits.isBusy) {
-    const small = await connection
-      .run(await wrapped(SMALL), [], options)
-      .catch((error: unknown) => {
-        if (!isOversized(error)) throw error;
-      });
-    if (small && small.rows.length < SMALL.rows)
-      return deliver({ ...small, columns: names }, reader, format.parse);
+  if (holdsWriteLock) return read();
+  await limits.paced(options.signal, async () => {
+    if (rows !== undefined) return read();
+    const small = limits.isBusy ? await readSmall(context, await wrapped(SMALL)) : undefined;
+    if (small === undefined) return limits.inTurn(options.signal, read);
+    await deliver({ ...small, columns: names }, reader, format.parse);
+  });
+}
+
+/** @returns `undefined` if the result is not {@link SMALL} */
+async function readSmall(
+  { connection, options }: StepContext,
+  sql: string,
+): Promise<AnyResult | undefined> {
+  try {
+    const result = await connection.run(sql, [], options);
+    return result.rows.length < SMALL.rows ? result : undefined;
+  } catch (error) {
+    if (isOversized(error)) return undefined;
+    throw error;
   }
-  await limits.inTurn(options.signal, () => read({ rowBytes: limits.maxBytes }));
 }
 
 async function streamRows<Cell>(
