@@ -18,7 +18,7 @@ export class ScriptKeys {
   private orphans: Orphans | undefined;
 
   constructor(
-    private readonly connection: AnyConnection,
+    private readonly connection: Pick<AnyConnection, 'run'>,
     private readonly options: CallOptions,
   ) {}
 
