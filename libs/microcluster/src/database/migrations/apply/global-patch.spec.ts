@@ -46,12 +46,7 @@ describe.each(ENGINES)('the foreign keys of a patch on $name', ({ open }) => {
     ['are on by default', 'DELETE FROM orders', 'applied', 0],
     ['reject a rebuild without the pragma', REBUILD, 'Start the script with "PRAGMA', 1],
     ['cannot be both', `${OFF} ${REBUILD} ${ON} DELETE FROM orders`, 'separate transaction', 1],
-    [
-      'are checked if they are both',
-      `${OFF} ${REBUILD} ${ON} INSERT INTO lines VALUES (9)`,
-      'FOREIGN KEY',
-      1,
-    ],
+    ['are off in a savepoint', `${OFF} SAVEPOINT a; ${REBUILD} RELEASE a;`, 'applied', 1],
   ])('%s', async (_, text, outcome, lines) => {
     const database = await open();
     onTestFinished(() => database.close());

@@ -94,20 +94,18 @@ async function withTransaction(
   steps: readonly ScriptStep[],
   work: (runSteps: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  const { keyModes } = await planScript(() => steps, true, NEVER);
-  const state = new ScriptState(true);
-  const keys = new ScriptKeys(connectionOf(session), {}, false);
+  const { withoutKeys } = await planScript(() => steps, true, NEVER);
+  const state = new ScriptState();
+  const keys = new ScriptKeys(connectionOf(session), {});
   const runSteps = async (): Promise<void> => {
-    await keys.afterBegin();
     for (const step of steps) {
       state.advance(step);
       if (isTransactionControl(step) || foreignKeysSetBy(step) !== undefined) continue;
       await keys.beforeStep(step, state.keys);
       await (step.returnsRows ? session.query(step.sql) : session.execute(step.sql));
     }
-    await keys.beforeCommit();
   };
-  await keys.use(keyModes.get(0) ?? 'on');
+  await keys.use(withoutKeys.has(0) ? 'off' : 'on');
   try {
     await session.transaction(() => work(runSteps));
   } finally {
@@ -164,5 +162,5 @@ function rejectSeveralTransactions(steps: readonly ScriptStep[]): void {
 }
 
 function isTransactionControl({ control }: ScriptStep): boolean {
-  return control !== undefined && control !== 'savepoint';
+  return control === 'begin' || control === 'commit' || control === 'rollback';
 }
