@@ -98,7 +98,7 @@ describe.each(ENGINES)('on $name', (engine) => {
     expect((await generate(change)).changes).toEqual([expect.stringContaining(message)]);
   });
 
-  it('reports only what addColumn() loses from a table that was created with plain SQL', async () => {
+  it('reports nothing for addColumn() on a table that was created with plain SQL', async () => {
     const runner = (await databases.open({ entities: [] })).createQueryRunner();
     await runner.query('CREATE TABLE users (id INTEGER PRIMARY KEY)');
     await runner.query(`CREATE TABLE notes (id INTEGER PRIMARY KEY AUTOINCREMENT, slug TEXT NOT NULL UNIQUE,
@@ -110,6 +110,6 @@ describe.each(ENGINES)('on $name', (engine) => {
 
     const changes = await changesOf(runner, () => runner.addColumn('notes', due));
 
-    expect(changes).toEqual(['drops the trigger "audit"']);
+    expect(changes).toEqual([]);
   });
 });
