@@ -7,7 +7,7 @@ import { retrying } from './leader/retry.js';
 import { classify, type Statement } from './sql/statement.js';
 
 /** `classify` rejects VACUUM, which a session must treat like any other change of the schema. */
-const VACUUM: Statement = { ...classify('REINDEX'), sql: 'VACUUM' };
+const VACUUM: Statement = { ...classify('REINDEX'), sql: 'VACUUM', sentSql: 'VACUUM' };
 
 /**
  * Runs VACUUM on the leader. The caller must have checked that every other node can apply it.
