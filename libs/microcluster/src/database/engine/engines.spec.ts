@@ -85,6 +85,20 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
     expect(await database.dataSource.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
   });
 
+  it('returns no rows from query() for a write, as an executor on an engine does', async () => {
+    const results = await sessionsOf(database.dataSource)((session) =>
+      session.transaction(async () => [
+        await session.query('CREATE TABLE drafts (id INTEGER PRIMARY KEY)'),
+        await session.query('INSERT INTO drafts VALUES (7)'),
+        await session.query('UPDATE drafts SET id = 8'),
+        await session.query('DELETE FROM drafts RETURNING id'),
+        await session.query('DROP TABLE drafts'),
+      ]),
+    );
+
+    expect(results).toEqual([[], [], [], [{ id: 8 }], []]);
+  });
+
   it('rolls back a failed migration completely and names it', async () => {
     const skip = async (): Promise<void> => undefined;
     await expect(update([CreateParents1, RebuildParents2, skip, Fail4])).rejects.toMatchObject({

@@ -1,10 +1,7 @@
 /** Implements `SqlExecutor` and `SqlSession` on TypeORM's query runner. */
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { z } from 'zod';
 import type { SqlExecutor, SqlInput, SqlRow } from '../../settings/schema-update.js';
 import type { SqlSession, WithSession } from './sql-session.js';
-
-const rowsOf = z.array(z.record(z.string(), z.unknown()));
 
 /** Runs statements through `source`, inside its open transaction if it has one. */
 export function executorOf(source: QueryRunner | EntityManager): SqlExecutor {
@@ -16,8 +13,8 @@ export function executorOf(source: QueryRunner | EntityManager): SqlExecutor {
   }
   return {
     async query(sql, params = []): Promise<SqlRow[]> {
-      const result: unknown = await runner.query(sql, [...params]);
-      return rowsOf.parse(result ?? []);
+      const { records } = await runner.query(sql, [...params], true);
+      return records;
     },
     async execute(sql, params: readonly SqlInput[] = []) {
       const { affected } = await runner.query(sql, [...params], true);
