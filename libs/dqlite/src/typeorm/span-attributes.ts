@@ -65,8 +65,8 @@ function firstTable(sql: string, all: readonly Token[]): string | undefined {
 }
 
 /**
- * Replaces each literal with `?`, and drops comments. SQLite reads an unknown name in double quotes as a string, so such a
- * name counts as a literal where a value is likely.
+ * Replaces each literal with `?`, and drops comments. A caller may have written a string in double quotes, so such a name
+ * counts as a literal where a value is likely.
  */
 function sanitize(sql: string, all: readonly Token[]): string {
   let text = '';
