@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
+import { runProgram } from '../support/programs.js';
 
 const REFUSAL = 'is on tmpfs or ramfs, so a reboot deletes the data';
 
@@ -58,4 +59,24 @@ it('refuses to start a founder whose database directory is on a tmpfs', async ()
 
   await expect(c1.start()).rejects.toThrow(REFUSAL);
   expect(existsSync(join(c1.stateDir, 'formation.json'))).toBe(false);
+});
+
+it("runs a founder's dry run if the temporary folder is on a tmpfs", async () => {
+  const [cluster, tmpfs] = await prepare(1);
+  const [c1] = cluster.members;
+  c1.nextEnvironment['STATE_DIR_ALLOW_TMPFS'] = '1';
+  await c1.start();
+  await c1.bootstrap();
+  const secret = join(cluster.directory, 'secret');
+  await c1.control('secret', 'generate', secret);
+
+  const dryRun = await runProgram('microd', ['--state-dir', c1.stateDir, '--try-updates'], {
+    TMPDIR: tmpfs,
+    MICROCLUSTER_NAME: c1.name,
+    MICROCLUSTER_FOUNDERS: `${c1.name}=${c1.address}`,
+    MICROCLUSTER_SECRET_FILE: secret,
+  });
+
+  expect(dryRun.err).not.toContain(REFUSAL);
+  expect(dryRun).toMatchObject({ code: 0, out: 'No migrations are pending for this release\n' });
 });

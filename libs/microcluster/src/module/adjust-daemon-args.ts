@@ -4,7 +4,7 @@ import { AsyncScopes } from '@microcluster/dqlite/internal';
 import type { Routes } from '../settings/network-routes.js';
 import type { DaemonArgs } from './daemon-args.js';
 
-/** Options that have been adjusted for a test. */
+/** Options that have been adjusted for a test or a dry run. */
 export interface AdjustedDaemonArgs extends DaemonArgs {
   readonly routes?: Routes;
   readonly moveManagementTo?: string;

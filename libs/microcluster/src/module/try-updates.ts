@@ -153,7 +153,7 @@ async function createApplication(
     async (inCode) => {
       const args = await adjust(inCode);
       stateDir = args.stateDir ?? stateDir;
-      return { ...args, stateDir: scratch, logger: SILENT };
+      return { ...args, stateDir: scratch, allowTmpfs: true, logger: SILENT };
     },
     () =>
       NestFactory.create<NestFastifyApplication>(module, new MicroclusterAdapter(), {
