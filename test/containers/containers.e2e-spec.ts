@@ -37,6 +37,9 @@ const addColumn = (table: string, column: string) =>
     await db.execute('ALTER TABLE ${table} ADD COLUMN ${column} text');
   }`;
 
+/** A test would otherwise inherit the concurrency of its suite. */
+const IN_ORDER = { concurrent: false };
+
 describe.skipIf(!canRun)('a generated project', () => {
   let directory: string;
   let project: string;
@@ -130,7 +133,7 @@ describe.skipIf(!canRun)('a generated project', () => {
     });
     afterAll(() => hosts.close());
 
-    it.sequential('generates the secret once', async () => {
+    it('generates the secret once', IN_ORDER, async () => {
       const generate = async (): Promise<string> => {
         const container = await compose.start('secret', hosts.host(1));
         expect(await container.exited).toMatchObject({ code: 0 });
@@ -141,16 +144,20 @@ describe.skipIf(!canRun)('a generated project', () => {
       expect(await generate()).toBe(secret);
     });
 
-    it.sequential("a member that waits for the others passes the image's health check, but not Compose's", async () => {
-      const first = await start(1);
-      const { Test } = image.config.Healthcheck;
-      await eventually('the health check', TIMEOUT_MS, () => checkHealth(first, Test));
-      const { test } = compose.service('n1').healthcheck;
-      await expect(checkHealth(first, test)).rejects.toMatchObject({ code: 1, stderr: '' });
-      expect(await first.exec('stat', '--format=%U', '/proc/1')).toBe('notes\n');
-    });
+    it(
+      "a member that waits for the others passes the image's health check, but not Compose's",
+      IN_ORDER,
+      async () => {
+        const first = await start(1);
+        const { Test } = image.config.Healthcheck;
+        await eventually('the health check', TIMEOUT_MS, () => checkHealth(first, Test));
+        const { test } = compose.service('n1').healthcheck;
+        await expect(checkHealth(first, test)).rejects.toMatchObject({ code: 1, stderr: '' });
+        expect(await first.exec('stat', '--format=%U', '/proc/1')).toBe('notes\n');
+      },
+    );
 
-    it.sequential('process 1 reaps orphans', async () => {
+    it('process 1 reaps orphans', IN_ORDER, async () => {
       const first = members.get('n1');
       const orphan = await first?.exec('sh', '-c', 'sleep 0.1 & echo $!');
       expect(orphan).toMatch(/^\d+\n$/);
@@ -159,7 +166,7 @@ describe.skipIf(!canRun)('a generated project', () => {
       );
     });
 
-    it.sequential('three members form a cluster with no further command', async () => {
+    it('three members form a cluster with no further command', IN_ORDER, async () => {
       await Promise.all([start(2), start(3)]);
       await allHealthy();
       expect(await notesOn(1, 'POST', { text: NOTE.text })).toMatchObject({ status: 201 });
@@ -172,27 +179,28 @@ describe.skipIf(!canRun)('a generated project', () => {
         .toContain('microcluster_members{role="voter"} 3');
     });
 
-    it.sequential.for(['127.0.0.1', '[::1]'])(
-      'the API and the probes respond at %s',
-      async (ip) => {
-        for (const url of [`http://${ip}:3000/notes`, `http://${ip}:9464/livez`]) {
-          expect(await hosts.host(1).request('GET', url)).toMatchObject({ status: 200 });
+    it.for(['127.0.0.1', '[::1]'])('the API and the probes respond at %s', IN_ORDER, async (ip) => {
+      for (const url of [`http://${ip}:3000/notes`, `http://${ip}:9464/livez`]) {
+        expect(await hosts.host(1).request('GET', url)).toMatchObject({ status: 200 });
+      }
+    });
+
+    it(
+      'the members shut down cleanly on SIGTERM, and come back with other IPs',
+      IN_ORDER,
+      async () => {
+        for (const { code, log } of await Promise.all(
+          [...members.values()].map((one) => one.stop()),
+        )) {
+          expect(code, log).toBe(0);
         }
+        await hosts.renumber(1);
+        await Promise.all([start(1), start(2), start(3)]);
+        await allHealthy();
+        expect((await notesOn(3)).json).toEqual([NOTE]);
+        await Promise.all([...members.values()].map((member) => member.stop()));
       },
     );
-
-    it.sequential('the members shut down cleanly on SIGTERM, and come back with other IPs', async () => {
-      for (const { code, log } of await Promise.all(
-        [...members.values()].map((one) => one.stop()),
-      )) {
-        expect(code, log).toBe(0);
-      }
-      await hosts.renumber(1);
-      await Promise.all([start(1), start(2), start(3)]);
-      await allHealthy();
-      expect((await notesOn(3)).json).toEqual([NOTE]);
-      await Promise.all([...members.values()].map((member) => member.stop()));
-    });
   });
 
   describe.concurrent('on Kubernetes', () => {
@@ -247,21 +255,26 @@ describe.skipIf(!canRun)('a generated project', () => {
       await hosts.close();
     });
 
-    it.sequential('the manifests pass a strict dry run at the restricted Pod Security level', async () => {
-      const output = await plane.kubectl([...DRY_RUN, join(project, 'kubernetes')]);
-      expect(output.match(/^\S+/gm)).toEqual([
-        'poddisruptionbudget.policy/notes',
-        'service/notes-members',
-        'service/notes',
-        'statefulset.apps/notes',
-      ]);
-    });
+    it(
+      'the manifests pass a strict dry run at the restricted Pod Security level',
+      IN_ORDER,
+      async () => {
+        const output = await plane.kubectl([...DRY_RUN, join(project, 'kubernetes')]);
+        expect(output.match(/^\S+/gm)).toEqual([
+          'poddisruptionbudget.policy/notes',
+          'service/notes-members',
+          'service/notes',
+          'statefulset.apps/notes',
+        ]);
+      },
+    );
 
-    it.sequential.for([
+    it.for([
       ['readinessProbe:', 'readynessProbe:', /unknown field .*readynessProbe/],
       ['runAsNonRoot: true', 'runAsNonRoot: false', /would violate PodSecurity "restricted/],
     ] as const)(
       'the dry run rejects a manifest in which %s is replaced with %s',
+      IN_ORDER,
       async ([from, to, error]) => {
         const manifest = await readFile(join(project, 'kubernetes/statefulset.yaml'), 'utf8');
         await expect(plane.kubectl([...DRY_RUN, '-'], manifest.replace(from, to))).rejects.toThrow(
@@ -270,7 +283,7 @@ describe.skipIf(!canRun)('a generated project', () => {
       },
     );
 
-    it.sequential('three pods form a cluster with no further command', async () => {
+    it('three pods form a cluster with no further command', IN_ORDER, async () => {
       const secret = `--from-literal=secret=${'5e'.repeat(16)}${'0123456789abcdef'.repeat(2)}`;
       await plane.kubectl(['create', 'secret', 'generic', 'notes', secret]);
       await plane.kubectl(['apply', '--filename', join(project, 'kubernetes')]);
@@ -278,28 +291,32 @@ describe.skipIf(!canRun)('a generated project', () => {
       expect(await notesOn('notes-0', { text: NOTE.text })).toMatchObject({ status: 201 });
     });
 
-    it.sequential('a failed migration halts the rollout at the first pod, and blocks evictions', async () => {
-      await deploy('broken');
-      await eventually('the migration to fail again after a restart', TIMEOUT_MS, async () => {
-        expect(kubelet.events).toContain('notes-2 exited');
-        const list = await kubelet.exec('notes-2', 'notesctl', 'cluster', 'list');
-        expect(list).toContain('UPGRADE FAILED');
-      });
-      expect((await kubelet.request('notes-2', 'metrics', '/rolloutz')).status).toBe(503);
-      expect((await kubelet.request('notes-2', 'metrics', '/livez')).status).toBe(200);
-      expect(kubelet.events).toEqual(['notes-2 deleted', 'notes-2 created', 'notes-2 exited']);
-      expect((await notesOn('notes-1')).json).toEqual([NOTE]);
-      const eviction = {
-        apiVersion: 'policy/v1',
-        kind: 'Eviction',
-        metadata: { name: 'notes-1' },
-      };
-      await expect(
-        plane.call('POST', `${NAMESPACE}/pods/notes-1/eviction`, eviction),
-      ).rejects.toThrow('disruption budget');
-    });
+    it(
+      'a failed migration halts the rollout at the first pod, and blocks evictions',
+      IN_ORDER,
+      async () => {
+        await deploy('broken');
+        await eventually('the migration to fail again after a restart', TIMEOUT_MS, async () => {
+          expect(kubelet.events).toContain('notes-2 exited');
+          const list = await kubelet.exec('notes-2', 'notesctl', 'cluster', 'list');
+          expect(list).toContain('UPGRADE FAILED');
+        });
+        expect((await kubelet.request('notes-2', 'metrics', '/rolloutz')).status).toBe(503);
+        expect((await kubelet.request('notes-2', 'metrics', '/livez')).status).toBe(200);
+        expect(kubelet.events).toEqual(['notes-2 deleted', 'notes-2 created', 'notes-2 exited']);
+        expect((await notesOn('notes-1')).json).toEqual([NOTE]);
+        const eviction = {
+          apiVersion: 'policy/v1',
+          kind: 'Eviction',
+          metadata: { name: 'notes-1' },
+        };
+        await expect(
+          plane.call('POST', `${NAMESPACE}/pods/notes-1/eviction`, eviction),
+        ).rejects.toThrow('disruption budget');
+      },
+    );
 
-    it.sequential('a rollback replaces only that pod', async () => {
+    it('a rollback replaces only that pod', IN_ORDER, async () => {
       kubelet.events.length = 0;
       await plane.kubectl(['rollout', 'undo', 'statefulset/notes']);
       await untilReady(PODS);
@@ -307,36 +324,44 @@ describe.skipIf(!canRun)('a generated project', () => {
       expect((await notesOn('notes-2')).json).toEqual([NOTE]);
     });
 
-    it.sequential('a pod with an unmarked migration gets no clients while the next pod is down', async () => {
-      await deploy('second');
-      await untilEvent('notes-1 created');
-      await untilReady(['notes-0']);
-      expect(await notesOn('notes-2')).toMatchObject({ status: 503 });
-      expect(await notesOn('notes-0', { text: 'during the rollout' })).toMatchObject({
-        status: 201,
-      });
-    });
+    it(
+      'a pod with an unmarked migration gets no clients while the next pod is down',
+      IN_ORDER,
+      async () => {
+        await deploy('second');
+        await untilEvent('notes-1 created');
+        await untilReady(['notes-0']);
+        expect(await notesOn('notes-2')).toMatchObject({ status: 503 });
+        expect(await notesOn('notes-0', { text: 'during the rollout' })).toMatchObject({
+          status: 201,
+        });
+      },
+    );
 
-    it.sequential('the rollout completes, and deletes a pod only after the previous one is ready', async () => {
-      slowPull.abort();
-      await untilEvent('notes-0 created');
-      await eventually('all pods to serve', TIMEOUT_MS, async () => {
-        for (const pod of PODS) expect((await notesOn(pod)).json).toHaveLength(2);
-      });
-      await untilReady(PODS);
-      const isFirst = (event: string, at: number) => kubelet.events.indexOf(event) === at;
-      expect(
-        kubelet.events.filter(isFirst).filter((event) => / (deleted|ready)$/.test(event)),
-      ).toEqual(PODS.toReversed().flatMap((pod) => [`${pod} deleted`, `${pod} ready`]));
-      expect(await kubelet.exec('notes-0', 'notesctl', 'sql', 'SELECT * FROM notes')).toMatch(
-        /author/i,
-      );
-    });
+    it(
+      'the rollout completes, and deletes a pod only after the previous one is ready',
+      IN_ORDER,
+      async () => {
+        slowPull.abort();
+        await untilEvent('notes-0 created');
+        await eventually('all pods to serve', TIMEOUT_MS, async () => {
+          for (const pod of PODS) expect((await notesOn(pod)).json).toHaveLength(2);
+        });
+        await untilReady(PODS);
+        const isFirst = (event: string, at: number) => kubelet.events.indexOf(event) === at;
+        expect(
+          kubelet.events.filter(isFirst).filter((event) => / (deleted|ready)$/.test(event)),
+        ).toEqual(PODS.toReversed().flatMap((pod) => [`${pod} deleted`, `${pod} ready`]));
+        expect(await kubelet.exec('notes-0', 'notesctl', 'sql', 'SELECT * FROM notes')).toMatch(
+          /author/i,
+        );
+      },
+    );
 
-    it.sequential.for([
+    it.for([
       ['an online upgrade', () => deploy('online')],
       ['its rollback', () => plane.kubectl(['rollout', 'undo', 'statefulset/notes'])],
-    ] as const)('each pod serves as soon as it is ready during %s', async ([, begin]) => {
+    ] as const)('each pod serves as soon as it is ready during %s', IN_ORDER, async ([, begin]) => {
       kubelet.events.length = 0;
       await begin();
       for (const pod of PODS.toReversed()) {
@@ -350,13 +375,13 @@ describe.skipIf(!canRun)('a generated project', () => {
       );
     });
 
-    it.sequential('a fourth pod joins with the secret alone', async () => {
+    it('a fourth pod joins with the secret alone', IN_ORDER, async () => {
       await plane.kubectl(['scale', 'statefulset/notes', '--replicas=4']);
       await untilReady([...PODS, 'notes-3']);
       expect((await notesOn('notes-3')).json).toHaveLength(2);
     });
 
-    it.sequential('the fourth member can be removed before its pod', async () => {
+    it('the fourth member can be removed before its pod', IN_ORDER, async () => {
       await kubelet.exec('notes-0', 'notesctl', 'cluster', 'remove', 'notes-3', '--yes');
       await plane.kubectl(['scale', 'statefulset/notes', '--replicas=3']);
       await untilEvent('notes-3 deleted');
