@@ -1,6 +1,7 @@
 /** Builds the package of `examples/dns`, and installs it on machines with systemd, with the commands of its README. */
 import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
+import os from 'node:os';
 import { dirname, join } from 'node:path';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { findChromium } from '../../scripts/browser.mjs';
@@ -54,11 +55,14 @@ export async function runIn(project: Sandbox, script: string): Promise<string> {
 
 /** Copies the example of a built clone into the empty `project`, with everything that a machine needs. */
 export async function buildPackage(project: Sandbox, clone = REPOSITORY): Promise<void> {
+  // An earlier release cannot build a package if another GCC's libraries come first on the loader's path.
+  const libraries = `export LD_LIBRARY_PATH=/usr/lib/${os.machine()}-linux-gnu`;
   await runIn(
     project,
     `tar -cC '${clone}/examples/dns' --exclude-ignore .gitignore . | tar -x
     npm run --prefix '${clone}' pack -- "$PWD/packages"
     npm install --prefer-offline --no-package-lock ./packages/*.tgz
+    ${clone === REPOSITORY ? '' : libraries}
     ${build.replace('npm test', '').replace('npm run deb', DEB)}
     ${secret}
     tar -cf keepalived.tar -C '${unpacked(keepalived)}' .
