@@ -96,7 +96,9 @@ export function plan({ since, patches, shard, full }, groups) {
   else if (patches) steps = runFiles('patches', patchTests());
   else if (groups.length > 0) steps = runGroups([...new Set(groups)]);
   else steps = runGroups(DEFAULT_GROUPS, { checks: true });
-  return [['setup'], ...steps, ['list_skips']];
+  // The slower groups need more system packages, such as nftables.
+  const isSlow = since !== undefined || groups.some((name) => !DEFAULT_GROUPS.includes(name));
+  return [isSlow ? ['setup', '--all'] : ['setup'], ...steps, ['list_skips']];
 }
 
 /** @type {(step: Step) => string} */

@@ -23,6 +23,11 @@ it('.ci/run without arguments runs npm test, the checks and every file of core',
   expect(filesIn(steps)).toEqual(testFiles().filter((file) => groupOf(file) === 'core'));
 });
 
+it('.ci/run installs all system packages for a slower group', () => {
+  expect(plan({}, ['appliance'])[0]).toEqual(['setup', '--all']);
+  expect(plan({}, ['quick'])[0]).toEqual(['setup']);
+});
+
 describe('the shards', () => {
   const plans = Object.keys(SHARDS).map((shard) => plan({ shard }, []));
 
