@@ -46,7 +46,7 @@ export interface UnparsedDaemonArgs
   readonly moveManagementTo?: string;
   /** Only in tests. Default: none. */
   readonly routes?: Routes;
-  /** Only in tests: accepts a state directory on tmpfs. Default `false`. */
+  /** Only in tests and dry runs: accepts a state directory on tmpfs. Default `false`. */
   readonly allowTmpfs?: boolean;
 }
 
@@ -73,7 +73,7 @@ export interface ParsedDaemonArgs extends Omit<Settings<''>, 'failureDomain'> {
   readonly servers: NonNullable<StaticDaemonArgs['servers']>;
   /** Only in tests. */
   readonly routes?: Routes;
-  /** Only in tests. */
+  /** Only in tests and dry runs. */
   readonly allowTmpfs?: boolean;
 }
 
