@@ -118,6 +118,15 @@ export type {
   DaemonBackupSettings,
   RestorePreviewReply,
 } from '../protocol/backup-status.js';
+export type {
+  BackupHead,
+  BackupReason,
+  BackupSettingsChange,
+  ClusterBackup,
+  ClusterBackups,
+  ClusterBackupSettings,
+  S3DestinationChange,
+} from '../protocol/cluster-backups.js';
 export type { S3Connection, S3Credentials } from '../settings/s3-options.js';
 export type {
   ImportDatabaseOptions,

@@ -34,7 +34,10 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
   },
   'data:read': { description: "Browse the application's tables" },
   sql: { description: 'Run any SQL statement, import data, and compact the database' },
-  backup: { description: 'Download backups' },
+  backup: { description: 'List, take and download backups' },
+  'backup:settings': {
+    description: 'Change the schedule, the key and the S3 destination of backups',
+  },
   restore: { description: "Replace the cluster's data with a backup" },
   members: {
     description:
