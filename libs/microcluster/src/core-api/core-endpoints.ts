@@ -22,6 +22,7 @@ import { MoveEndpoints } from './operations/move.endpoints.js';
 import { RemovalEvidenceEndpoints } from './operations/removal-evidence.endpoints.js';
 import { ReportEndpoints } from './operations/report.endpoints.js';
 import { ResetEndpoints } from './auth/reset.endpoints.js';
+import { RestoreEndpoints } from './operations/restore.endpoints.js';
 import { ServerCertificatesEndpoints } from './operations/server-certificates.endpoints.js';
 import { ServerEndpoints } from './cluster/server.endpoints.js';
 import { SessionsEndpoints } from './auth/sessions.endpoints.js';
@@ -69,6 +70,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ServerCertificatesEndpoints,
   AuditEndpoints,
   BackupEndpoints,
+  RestoreEndpoints,
   ImportEndpoints,
   ExtensionEndpoints,
 ];

@@ -113,11 +113,7 @@ export type { StorageOptions, StoredBackup } from '../operations/backup/stored-b
 export type { MissingItem } from '../operations/support/archive-contents.js';
 export type { SupportArchive } from '../operations/support/write-support-archive.js';
 export type { AuditEntry, AuditPage } from '../protocol/audit.js';
-export type {
-  BackupDownload,
-  DaemonBackupSettings,
-  RestorePreviewReply,
-} from '../protocol/backup-status.js';
+export type { BackupDownload, DaemonBackupSettings } from '../protocol/backup-status.js';
 export type {
   BackupHead,
   BackupReason,
@@ -127,6 +123,7 @@ export type {
   ClusterBackupSettings,
   S3DestinationChange,
 } from '../protocol/cluster-backups.js';
+export type { RestorePreviewReply } from '../protocol/restore.js';
 export type { S3Connection, S3Credentials } from '../settings/s3-options.js';
 export type {
   ImportDatabaseOptions,

@@ -62,6 +62,7 @@ const PATH = '/core/control/backup';
 const CHUNK_BYTES = 1024 * 1024;
 
 const loadSchemas = () => import('../../protocol/backup-status.js');
+const loadRestoreSchemas = () => import('../../protocol/restore.js');
 
 /**
  * Writes a backup to `file`.
@@ -136,7 +137,7 @@ async function requestPreview(
   file: string,
   options: RequestOptions,
 ): Promise<RestorePreview> {
-  const { RESTORE_PREVIEW_PATH, restorePreviewSchema } = await loadSchemas();
+  const { RESTORE_PREVIEW_PATH, restorePreviewSchema } = await loadRestoreSchemas();
   const body = createReadStream(file, { highWaterMark: CHUNK_BYTES });
   try {
     const response = await client.request('POST', RESTORE_PREVIEW_PATH, { ...options, body });
@@ -155,7 +156,7 @@ async function sendBackup(
   options: RequestOptions,
 ): Promise<RestoredBackup> {
   const { headerSchema } = await import('./backup-format.js');
-  const { restoreReplySchema } = await loadSchemas();
+  const { restoreReplySchema } = await loadRestoreSchemas();
   const outcome = restoreReplySchema.extend(headerSchema.shape).parse(
     await client.request('POST', '/core/control/restore', {
       ...options,
