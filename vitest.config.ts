@@ -39,7 +39,7 @@ export default defineConfig({
     server: { deps: { external: [/\/node_modules\//, /\/libs\/[^/]+\/dist\//] } },
     expect: { poll: { timeout: WAIT_TIMEOUT_MS } },
     // The daemons of tests inherit it. Small disks are on a tmpfs, and so is the temporary folder of some systems.
-    env: { STATE_DIR_ALLOW_TMPFS: '1' },
+    env: { STATE_DIR_ALLOW_TMPFS: '1', MICROCLUSTER_BACKUP_AUTOMATIC: '0' },
     setupFiles: ['test/support/claim-worker-number.ts', 'libs/dqlite/test/fuzz/seed.fixture.ts'],
     projects: [
       {

@@ -17,6 +17,8 @@ const TYPES = {
   xfs: 0x58_46_53_42,
   zfs: 0x2f_c1_2f_c1,
 };
+/** NFS, SMB, CIFS, SMB2 and CephFS. */
+const NETWORK_TYPES = [0x69_69, 0x51_7b, 0xff_53_4d_42, 0xfe_53_4d_42, 0x00_c3_64_00];
 /** libdqlite accepts only these without direct I/O. */
 const BUFFERED_TYPES = [TYPES.tmpfs, TYPES.ubifs, TYPES.zfs];
 /** From linux/fs.h. `struct fsxattr` has seven words, and begins with the flags and the extent size. */
@@ -59,6 +61,12 @@ function freeInodesOf({ files, ffree, bavail }: StatsFs): number | undefined {
 export async function isInMemory(directory: string): Promise<boolean> {
   const stats = await statfs(directory).catch(() => undefined);
   return stats?.type === TYPES.tmpfs || stats?.type === TYPES.ramfs;
+}
+
+/** Whether the file system is on another machine. `false` if that is unknown. */
+export async function isOnNetwork(directory: string): Promise<boolean> {
+  const stats = await statfs(directory).catch(() => undefined);
+  return stats !== undefined && NETWORK_TYPES.includes(stats.type);
 }
 
 /** Whether the file system has space, but too few inodes. `false` if that is unknown. It blocks. */

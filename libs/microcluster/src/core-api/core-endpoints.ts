@@ -2,6 +2,7 @@
 import type { Type } from '@nestjs/common';
 import { ApiTokensEndpoints } from './auth/api-tokens.endpoints.js';
 import { AuditEndpoints } from './auth/audit.endpoints.js';
+import { BackupSettingsEndpoints } from './operations/backup-settings.endpoints.js';
 import { BackupEndpoints } from './operations/backup.endpoints.js';
 import { CertificatesEndpoints } from './cluster/certificates.endpoints.js';
 import { ClusterEndpoints } from './cluster/cluster.endpoints.js';
@@ -70,6 +71,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ServerCertificatesEndpoints,
   AuditEndpoints,
   BackupEndpoints,
+  BackupSettingsEndpoints,
   RestoreEndpoints,
   ImportEndpoints,
   ExtensionEndpoints,

@@ -27,6 +27,8 @@ export const WARNING_EVENTS = {
     "A management client sent an invalid credential. Logged for an address's first failure in a minute, and at the limit. If the address is unknown, restrict access to the port.",
   'authenticator-failed':
     'The `@ManagementAuthenticator()` threw, timed out or returned an invalid user. Until it is fixed, log in with `microctl console`.',
+  'automatic-backup-not-deleted':
+    'The database needs the space of an automatic backup, which could not be deleted. Check the permissions of `automatic-backups` in the state directory.',
   'authority-unreadable':
     'An unreadable CA chain was skipped during a join. If clients need it, [set it again](../operate/rotate-certificates.md).',
   'background-hook-failed':

@@ -62,7 +62,7 @@ export class MicroclusterModule {
   static forRoot(args: DaemonArgs): DynamicModule {
     // The state directory, the formation and management settings, the backups' destinations and the environment come
     // from the operator. They are validated at startup, where an error is reported in one sentence, without a stack trace.
-    const backups = { ...args.backups, directory: args.backups?.directory ?? '.', s3: {} };
+    const backups = { ...args.backups, s3: {} };
     parseDaemonArgs(
       {
         ...args,

@@ -4,12 +4,14 @@ import { timeSchema } from './scalars.js';
 
 /** One destination, as this member last saw it. */
 export const backupStatusSchema = z.object({
-  /** `directory` or `s3`. */
+  /** `automatic`, `directory` or `s3`. */
   destination: z.string(),
   /** The directory, or the URL. The URL ends with the cluster's ID once the member has read that. */
   location: z.string(),
   /** When the newest stored backup was taken. */
   newest: timeSchema.optional(),
+  /** Present if the destination is on another machine. Version 0.6 omits it. */
+  off_site: z.boolean().optional(),
   /** Why the last attempt failed. Absent after a success. */
   failure: z.string().optional(),
   /** The failed attempts since the daemon started. */
@@ -22,6 +24,8 @@ export const BACKUP_SETTINGS_PATH = '/core/control/backups';
 
 /** Where the daemon stores its scheduled backups. */
 export const backupSettingsSchema = z.object({
+  /** The path of the automatic backups, unless they are off. */
+  automatic: z.string().optional(),
   directory: z.string().optional(),
   s3: z
     .object({
@@ -43,7 +47,7 @@ export const backupDownloadSchema = z.object({
   state: z.enum(['copying', 'sending', 'sent', 'failed']),
   /** In bytes. */
   sent: z.number(),
-  /** In bytes. It is `null` while copying, and approximate while sending. */
+  /** In bytes. It is `null` while it is not known, and approximate while sending. */
   total: z.number().nullable(),
   error: z.string().nullable(),
 });

@@ -116,7 +116,7 @@ const backupFailed = z.object({
   type: z.literal('backup-failed'),
   ...common,
   message,
-  /** `directory` or `s3` */
+  /** `automatic`, `directory` or `s3` */
   destination: z.string(),
 });
 

@@ -10,6 +10,10 @@ const orphanedRows = z.array(z.string());
 export const restorePreviewSchema = z.object({
   /** The tables that a restore would drop, and that the backup lacks. */
   dropped_tables: z.array(z.string()),
+  /** From the backup's header, which a client cannot read in an encrypted or stored backup. Version 0.6 omits them. */
+  created: z.string().optional(),
+  member: z.string().optional(),
+  application: z.string().optional(),
   orphaned_rows: orphanedRows,
 });
 export type RestorePreviewReply = z.output<typeof restorePreviewSchema>;
@@ -18,5 +22,8 @@ export type RestorePreviewReply = z.output<typeof restorePreviewSchema>;
 export const restoreReplySchema = z.object({
   tables: z.number(),
   rows: z.number(),
+  /** The backup of the data from before the restore. `null` if automatic backups are off, or if it failed. */
+  undo_location: z.string().nullable().default(null),
+  undo_failure: z.string().nullable().default(null),
   orphaned_rows: orphanedRows,
 });

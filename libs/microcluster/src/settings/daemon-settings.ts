@@ -153,28 +153,33 @@ export interface ManagementArgs {
   readonly setupCodeFile?: string;
 }
 
-/** Scheduled backups, to a directory, to S3, or to both. */
+/** This member's backup settings. Each takes precedence over the one that an administrator stores in the cluster. */
 export interface BackupSettings {
   /**
-   * The local directory for this member's backups, which is created if needed. Prefer a separate disk. Default:
-   * `MICROCLUSTER_BACKUP_DIRECTORY`.
+   * Keeps backups in the state directory: scheduled ones on a voter, and one before each migration and restore.
+   * Default: `MICROCLUSTER_BACKUP_AUTOMATIC`, or else `true`, except in tests and in `microcluster dev`.
+   */
+  readonly automatic?: boolean;
+  /**
+   * A directory that receives this member's scheduled backups instead of the state directory. It is created if needed.
+   * Prefer a separate disk. Default: `MICROCLUSTER_BACKUP_DIRECTORY`.
    */
   readonly directory?: string;
-  /** [The bucket](daemon-args.md#backupss3) for the cluster's backups. It requires `recipients`. Default: none. */
+  /** [The bucket](daemon-args.md#backupss3) for the cluster's backups. It requires `recipients`. Default: the cluster's. */
   readonly s3?: BackupS3Settings;
   /**
-   * The age public keys (`age1…`) for which every scheduled backup is encrypted. Each private key can decrypt it.
-   * Default: `MICROCLUSTER_BACKUP_RECIPIENTS`, or else no encryption.
+   * The age public keys (`age1…`) for which the backups in `directory` and in S3 are encrypted. Each private key can
+   * decrypt them. Default: `MICROCLUSTER_BACKUP_RECIPIENTS`, or else the cluster's key, or else no encryption.
    */
   readonly recipients?: readonly string[];
   /**
    * The time between two backups, in milliseconds, 1,000 to 31,536,000,000 (a year). Default:
-   * `MICROCLUSTER_BACKUP_INTERVAL`, or else 86,400,000 (a day).
+   * `MICROCLUSTER_BACKUP_INTERVAL`, or else the cluster's time of day, or else 86,400,000 (a day).
    */
   readonly intervalMs?: number;
   /**
    * How many recent backups to keep in each destination, a whole number from 1 to 10,000. Default:
-   * `MICROCLUSTER_BACKUP_KEEP`, or else 7.
+   * `MICROCLUSTER_BACKUP_KEEP`, or else the cluster's setting, or else 7.
    */
   readonly keep?: number;
   /**
@@ -388,7 +393,7 @@ export interface DynamicSettings {
    * and the daemon have separate connections. Default 8, or 4 on the embedded engine.
    */
   readonly poolSize?: number;
-  /** Takes [scheduled backups](#backups). Default: none, unless the environment names a destination. */
+  /** Configures [the backups](#backups). Default: one a day on each voter, in the state directory. */
   readonly backups?: BackupSettings;
   /**
    * [Forms or joins a cluster](#formation) without an operator. Default: none, unless the environment names the

@@ -32,7 +32,7 @@ const NO_VIRTUAL_ADDRESS = 'The virtual address is off';
 /** What the options and the environment have enabled. */
 interface Enabled {
   readonly formation: ParsedFormation | undefined;
-  readonly backups: ParsedBackups | undefined;
+  readonly backups: ParsedBackups;
   readonly virtualAddress: string | undefined;
 }
 
@@ -84,17 +84,18 @@ export function findIgnoredSettings(
       });
     }
   }
-  if (backups === undefined) {
-    const needed = 'MICROCLUSTER_BACKUP_DIRECTORY or MICROCLUSTER_BACKUP_S3_URL';
-    found.push(
-      ...incomplete(variables(/^MICROCLUSTER_BACKUP_/), 'Scheduled backups are off', needed),
-    );
-  } else if (backups.s3 === undefined) {
+  if (backups.s3 === undefined) {
     const given = [
       ...optionsIn('backups.s3', options.backups?.s3),
       ...variables(/^MICROCLUSTER_BACKUP_S3_/),
     ];
-    found.push(...incomplete(given, 'Backups to S3 are off', 'MICROCLUSTER_BACKUP_S3_URL'));
+    found.push(
+      ...incomplete(
+        given,
+        'This member has no S3 destination of its own',
+        'MICROCLUSTER_BACKUP_S3_URL',
+      ),
+    );
   }
   if (virtualAddress === undefined) {
     const given = variables(/^MICROCLUSTER_VIRTUAL_/);

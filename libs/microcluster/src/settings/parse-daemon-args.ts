@@ -57,7 +57,7 @@ export interface ParsedDaemonArgs extends Omit<Settings<''>, 'failureDomain'> {
   readonly failureDomain: bigint;
   /** Without the defaults of libraries. `ManagementServer` has the settings in force. */
   readonly management: ParsedManagement;
-  readonly backups: ParsedBackups | undefined;
+  readonly backups: ParsedBackups;
   /** `undefined` if neither the options nor the environment name the founders. */
   readonly formation: ParsedFormation | undefined;
   /** The IP that keepalived moves between the members. */

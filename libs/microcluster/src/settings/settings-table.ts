@@ -218,6 +218,10 @@ export const SETTINGS = {
     updateTrialTimeout: { type: types.duration({ min: '0s', max: '1h', default: '10m' }) },
   }),
   ...section('Backups', {
+    'backups.automatic': {
+      type: types.optionalBoolean(),
+      variable: 'MICROCLUSTER_BACKUP_AUTOMATIC',
+    },
     'backups.directory': { type: types.directory, variable: 'MICROCLUSTER_BACKUP_DIRECTORY' },
     'backups.recipients': {
       type: types.list('must be an array of age public keys', /[\s,]+/),

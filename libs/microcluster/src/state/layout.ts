@@ -73,6 +73,9 @@ export const STATE_LAYOUT = {
   setupMark: file('setup.mark', PRIVATE),
   networkInterface: file('interface.json', PRIVATE),
   backupMark: file('backups.mark', PRIVATE),
+  backupSeal: file('backups.seal', PRIVATE, secret),
+  // Not `backups`, which an operator may have chosen for the option `backups.directory`.
+  automaticBackups: folder('automatic-backups'),
   credentials: file('management-credentials.json', PRIVATE),
   status: file('status.json', PRIVATE),
   repairs: file('repairs.json', PRIVATE),

@@ -53,6 +53,10 @@ export function adjustmentFor(settings: TestSettings): DaemonArgsAdjustment {
         moveManagementTo: await addresses.addressOf('management'),
       }),
       ...chosen,
+      backups: {
+        ...(chosen.backups ?? kept.backups),
+        automatic: chosen.backups?.automatic ?? false,
+      },
       ...(routes !== undefined && { routes }),
       stateDir,
       allowTmpfs: true,

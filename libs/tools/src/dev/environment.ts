@@ -18,6 +18,7 @@ export function inheritedEnvironment(): NodeJS.ProcessEnv {
     Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLES.includes(name)),
   );
   env['STATE_DIR_ALLOW_TMPFS'] = '1';
+  env['MICROCLUSTER_BACKUP_AUTOMATIC'] ||= '0';
   // Only the embedded engine runs on macOS.
   return process.platform === 'darwin' ? { ...env, MICROCLUSTER_ENGINE: 'sqlite' } : env;
 }

@@ -5,6 +5,7 @@ import { executorOn } from '../../database/sql/any-connection.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
+import { BackupSettingsTable } from '../../database/tables/backup-settings-table.js';
 import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
@@ -133,6 +134,7 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)) {
     exposedKeys: new ExposedKeysTable(executor),
     formation: new FormationTables(executor),
     backupId: new BackupIdTable(executor),
+    backupSettings: new BackupSettingsTable(executor),
     credentials: new CredentialsTables(executor),
     users: new UsersTable(executor),
     virtualAddress: new VirtualAddressTable(executor),

@@ -23,6 +23,8 @@ import {
   announceRelease,
   readSchemaState,
   ruleOutRollback,
+  schemaOf,
+  type OwnerVersions,
   type SchemaState,
 } from '../../database/migrations/apply/schema-state.js';
 import type {
@@ -74,6 +76,13 @@ export type OnUpgraded = (member: string, from: SchemaVersions, to: SchemaVersio
  */
 export type Waiting = (blockedBy: readonly string[], failure?: string) => void;
 
+/**
+ * Called before the cluster's data is migrated, possibly more than once. It must not reject.
+ *
+ * @param schema identifies the present schema
+ */
+export type BeforeMigration = (schema: string, signal: AbortSignal) => Promise<void>;
+
 /** Another member has changed its release between the comparison and the migrations. */
 class ComparisonOutdatedError extends Error {}
 
@@ -86,6 +95,7 @@ export class UpgradeCoordinator implements MarkedRelease {
   private readonly history: ReleaseHistory;
   private waitingReason: string | undefined;
   private contractFailure: string | undefined;
+  private beforeMigration: BeforeMigration = () => Promise.resolve();
 
   constructor(
     private readonly args: ParsedDaemonArgs,
@@ -122,6 +132,10 @@ export class UpgradeCoordinator implements MarkedRelease {
     return this.migrator.lists;
   }
 
+  onBeforeMigration(listener: BeforeMigration): void {
+    this.beforeMigration = listener;
+  }
+
   /** Creates the schema of a new database, without comparing releases. */
   async create(): Promise<void> {
     await this.apply();
@@ -141,6 +155,8 @@ export class UpgradeCoordinator implements MarkedRelease {
   async applyContracts(signal: AbortSignal): Promise<void> {
     const upTo = async (executor: SqlExecutor) =>
       dueContracts(this, await readSchemaState(executor));
+    const state = await this.state(signal);
+    await this.prepareMigration(state, dueContracts(this, state), signal);
     try {
       await this.migrator.apply({ upTo }, signal);
     } catch (error) {
@@ -282,6 +298,13 @@ export class UpgradeCoordinator implements MarkedRelease {
       return false;
     }
     await this.dryRun.beforeAnnouncement(name, state, hasFailed, signal);
+    const prepare = async (): Promise<void> => {
+      const current = await this.state(signal);
+      const { checks, targets } = planUpgrade(name, this, current);
+      if (checks.schema.kind === 'proceed') await this.prepareMigration(current, targets, signal);
+    };
+    // Prepare before the announcement if possible. After it, every waiting member would do the same.
+    await prepare();
     // If others wait only for this member's stored release, it must notify them.
     let isLast = Object.values(planUpgrade('', this, state).checks).some(
       ({ kind }) => kind === 'wait',
@@ -290,6 +313,7 @@ export class UpgradeCoordinator implements MarkedRelease {
     const steps = {
       compare: (phase: UpgradePhase) => this.compare(phase, name),
       update: async () => {
+        await prepare();
         const outcome = await this.applyUnlessRejected(name);
         hasMigrated ||= outcome === 'migrated';
         return outcome !== 'rejected';
@@ -304,6 +328,18 @@ export class UpgradeCoordinator implements MarkedRelease {
       await this.write((executor) => ruleOutRollback(executor, previous.versions));
     }
     return isLast || hasMigrated;
+  }
+
+  private async prepareMigration(
+    state: SchemaState,
+    targets: OwnerVersions,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const isPending =
+      this.versions.internal > state.internal ||
+      [...targets].some(([owner, version]) => version > schemaOf(state, owner).applied);
+    if (!isPending) return;
+    await this.beforeMigration(JSON.stringify([state.internal, ...state.applied]), signal);
   }
 
   private publishMigrations(): void {

@@ -13,18 +13,24 @@ import { withPriority } from '../../database/engine/priority-engine.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
+import { BackupCatalog } from '../../operations/backup/backup-catalog.js';
+import { decrypted } from '../../operations/backup/decrypt-backup.js';
 import { previewOrphanedRows } from '../../operations/backup/preview-orphans.js';
 import { restoreBackup } from '../../operations/backup/restore-backup.js';
 import {
   inspectBackup,
   previewRestore,
+  type InspectedBackup,
   type ReleaseVersions,
 } from '../../operations/backup/restore-plan.js';
+import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { isSqliteBackup } from '../../operations/backup/sqlite-backup.js';
+import type { Bytes } from '../../operations/backup/storage/backup-storage.js';
 import { discardUpload } from '../../operations/import/discard-upload.js';
 import { receiveUpload } from '../../operations/import/receive-upload.js';
 import { StorageSurvey } from '../../operations/resources/storage-survey.js';
 import { DATA_SIZE_DOC, statedDataSize } from '../../operations/resources/upload-size.js';
+import { BACKUP_KEY_HEADER } from '../../protocol/cluster-backups.js';
 import {
   RESTORE_PREVIEW_PATH,
   restorePreviewSchema,
@@ -34,6 +40,11 @@ import { Features } from '../../settings/features.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { withScratchDirectory } from '../../state/wipe.js';
+
+const QUERY_DOC = {
+  ...DATA_SIZE_DOC,
+  location: `A stored backup to use instead of the request body. An encrypted backup needs the header ${BACKUP_KEY_HEADER}.`,
+};
 
 @Injectable()
 export class RestoreEndpoints {
@@ -46,6 +57,8 @@ export class RestoreEndpoints {
     private readonly state: StateDirectory,
     private readonly features: Features,
     private readonly survey: StorageSurvey,
+    private readonly catalog: BackupCatalog,
+    private readonly backups: ScheduledBackups,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -55,7 +68,7 @@ export class RestoreEndpoints {
     streamsBody: true,
     doc: {
       summary: "Replace the cluster's data with the backup in the request body",
-      query: DATA_SIZE_DOC,
+      query: QUERY_DOC,
       reply: restoreReplySchema.loose(),
     },
   })
@@ -65,6 +78,8 @@ export class RestoreEndpoints {
     }
     this.isRestoring = true;
     try {
+      const location = request.query.get('location');
+      if (location !== null) request.audit({ target: location });
       return await this.withUpload(request, (file, signal) => this.restoreFile(file, signal));
     } finally {
       this.isRestoring = false;
@@ -77,7 +92,7 @@ export class RestoreEndpoints {
     streamsBody: true,
     doc: {
       summary: 'List the tables and rows that restoring the backup in the request body would drop',
-      query: DATA_SIZE_DOC,
+      query: QUERY_DOC,
       reply: restorePreviewSchema,
     },
   })
@@ -87,7 +102,9 @@ export class RestoreEndpoints {
       const backup = await inspectBackup(file, 'The backup', sql.name, signal);
       const plan = await previewRestore(sql, backup, this.versions(), signal);
       const orphanedRows = await previewOrphanedRows(sql, file, backup, plan, signal);
-      return { dropped_tables: plan.droppedTables, orphaned_rows: orphanedRows };
+      const { created, member, application } = backup.header;
+      const summary = { created, member, application };
+      return { ...summary, dropped_tables: plan.droppedTables, orphaned_rows: orphanedRows };
     });
   }
 
@@ -97,9 +114,10 @@ export class RestoreEndpoints {
   }
 
   private async withUpload<T>(
-    { bodyStream, headers, query, signal }: CoreRequest,
+    request: CoreRequest,
     work: (file: string, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
+    const { bodyStream, headers, query, signal } = request;
     try {
       const combined = anySignal(signal, this.daemon.drained);
       // A browser states only the length. A version 1 backup is larger than its pages, but never this large.
@@ -108,10 +126,11 @@ export class RestoreEndpoints {
       await this.survey.requireRoom('restore', size, combined);
       return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
         const file = path.join(directory, 'backup');
-        await receiveUpload(bodyStream ?? Readable.from([]), [{ file, bytes: Infinity }], {
+        const plain = Readable.from(await this.plainBytes(request, combined));
+        await receiveUpload(plain, [{ file, bytes: Infinity }], {
           directory: this.state.path,
           minimumFreeBytes: this.args.minimumFreeBytes,
-        });
+        }).finally(() => plain.destroy());
         if (stated === undefined && (await isSqliteBackup(file))) {
           await this.survey.requireRoom('restore', (await stat(file)).size, combined);
         }
@@ -124,8 +143,38 @@ export class RestoreEndpoints {
     }
   }
 
+  /** The uploaded backup, or the stored one that the query names. */
+  private async plainBytes(
+    { bodyStream, headers, query }: CoreRequest,
+    signal: AbortSignal,
+  ): Promise<Bytes> {
+    const [location, fileKey] = [query.get('location'), headers[BACKUP_KEY_HEADER]];
+    const identity =
+      fileKey === undefined
+        ? undefined
+        : (await import('../../operations/backup/age.js')).withFileKey(String(fileKey));
+    if (location !== null)
+      return decrypted(this.catalog.read(location, signal), location, identity);
+    // Do not destroy the request, which would also destroy the connection on which an error is sent.
+    const upload = (bodyStream ?? Readable.from([])).iterator({ destroyOnReturn: false });
+    return decrypted(upload, 'The backup', identity);
+  }
+
+  /** Takes the backup with which the restore can be undone. A backup that the restore would reject causes none. */
+  private async backUpBefore(backup: InspectedBackup, signal: AbortSignal) {
+    if (!this.args.backups.automatic) return { undo_location: null, undo_failure: null };
+    await previewRestore(withPriority(this.runtime.opened.sql), backup, this.versions(), signal);
+    const { backup: undo, failure = null } = await this.backups.takeBefore('restore', signal);
+    const described = undo && this.catalog.describe('automatic', undo.storage, undo.file);
+    return { undo_location: described?.location ?? null, undo_failure: failure };
+  }
+
   private async restoreFile(file: string, signal: AbortSignal) {
     const { upgrades } = this;
+    let undo = {};
+    const onVerified = async (backup: InspectedBackup): Promise<void> => {
+      undo = await this.backUpBefore(backup, signal);
+    };
     const { header, tables, rows, droppedTables, orphanedRows } = await restoreBackup(
       this.runtime.observedSql,
       file,
@@ -133,10 +182,10 @@ export class RestoreEndpoints {
       this.versions(),
       (engine, targets) => upgrades.applyOn(engine, signal, { upTo: () => targets }),
       signal,
-      { features: this.features.all, onRead: () => discardUpload(file) },
+      { features: this.features.all, onVerified, onRead: () => discardUpload(file) },
     );
     const { features: _features, ...summary } = { ...header, tables, rows };
     this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables, orphanedRows });
-    return { ...summary, orphaned_rows: orphanedRows };
+    return { ...summary, ...undo, orphaned_rows: orphanedRows };
   }
 }

@@ -8,7 +8,7 @@ import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CapacityMeter } from './capacity-meter.js';
 import { readDiskUsage } from './database-size.js';
-import { isRejected, newCopyFits, type DiskUsage } from './decide-capacity.js';
+import { isRejected, neededFree, newCopyFits, type DiskUsage } from './decide-capacity.js';
 import type { SpaceGuard } from './space-guard.js';
 
 const MIB = 2 ** 20;
@@ -52,6 +52,11 @@ export class CapacityGuard {
   /** This member's capacity, or 0 if it is not known yet. */
   get bytes(): number {
     return this.meter.bytes;
+  }
+
+  /** The free space that this member needs for its next snapshots and its log, or 0 if that is not known yet. */
+  get neededFree(): number {
+    return this.usage === undefined ? 0 : neededFree(this.usage, this.meter.raftBytes);
   }
 
   /** @throws MicroclusterError `DISK_FULL` while the voters have no room even for updates */

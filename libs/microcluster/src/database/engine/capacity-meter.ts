@@ -17,6 +17,8 @@ const BLOCK_BYTES = 512;
 export class CapacityMeter {
   /** The meter forgets each of them once it is closed. */
   readonly unlinkedFiles = new Set<FileHandle>();
+  /** What the Raft files took at the last sample. */
+  raftBytes = 0;
   private samples: { readonly free: number; readonly capacity: number }[] = [];
   private readonly loop = new BackgroundLoop({
     round: (signal) => this.sample(signal),
@@ -54,7 +56,11 @@ export class CapacityMeter {
     const { free } = await readSpace(this.directory);
     // An idle member needs only that one system call.
     if (this.samples.length < SAMPLES || this.samples.some((sample) => sample.free !== free)) {
-      const files = await reusableBytes(this.directory, this.unlinkedFiles);
+      const { directory } = this;
+      const raftFiles = (await listRaftFiles(directory)).map((name) => path.join(directory, name));
+      this.raftBytes = await bytesOn(directory, raftFiles);
+      const others = [...(await yieldingFiles(path.dirname(directory))), ...this.unlinkedFiles];
+      const files = this.raftBytes + (await bytesOn(directory, others));
       // Otherwise a file that has grown meanwhile would count twice.
       const capacity = files + Math.min(free, (await readSpace(this.directory)).free);
       this.samples = [...this.samples, { free, capacity }].slice(-SAMPLES);
@@ -62,19 +68,27 @@ export class CapacityMeter {
   }
 }
 
-/** Includes temporary files, so that a backup or a restore does not lower the limit while it runs. */
-async function reusableBytes(directory: string, unlinked: Iterable<FileHandle>): Promise<number> {
-  const root = path.dirname(directory);
-  const files = (await listRaftFiles(directory)).map((name) => path.join(directory, name));
-  for (const scratch of await readdir(root)) {
-    if (!STATE_LAYOUT.scratch.pattern.test(scratch)) continue;
-    const names = await readdir(path.join(root, scratch), { recursive: true }).catch(() => []);
-    files.push(...names.map((name) => path.join(root, scratch, name)));
+/** The temporary files and the automatic backups. They count as capacity, so that they do not lower the limit. */
+async function yieldingFiles(root: string): Promise<string[]> {
+  const { scratch, automaticBackups } = STATE_LAYOUT;
+  const files: string[] = [];
+  for (const folder of await readdir(root)) {
+    if (!scratch.pattern.test(folder) && folder !== automaticBackups.name) continue;
+    const names = await readdir(path.join(root, folder), { recursive: true }).catch(() => []);
+    files.push(...names.map((name) => path.join(root, folder, name)));
   }
+  return files;
+}
+
+/** What `files` take on the file system of `directory`. */
+async function bytesOn(
+  directory: string,
+  files: readonly (string | FileHandle)[],
+): Promise<number> {
   const { dev } = await stat(directory);
   let bytes = 0;
   // One at a time, so that a hung disk blocks only one thread of the pool.
-  for (const file of [...files, ...unlinked]) {
+  for (const file of files) {
     const found = await (typeof file === 'string' ? lstat(file) : file.stat()).catch(
       () => undefined,
     );

@@ -16,6 +16,7 @@ import type {
 } from '@microcluster/dqlite/internal';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { RepairCause } from '../../state/repair-cause.js';
+import type { BackupSpace } from './backup-space.js';
 import type { CapacityGuard } from './capacity-guard.js';
 import type { WriteGuard } from './guarded-engine.js';
 import type { ClusterLayout } from './shared-layout.js';
@@ -105,8 +106,10 @@ export interface DatabaseRuntime {
   readonly space: WriteGuard;
   /** Whether the voters' disks have room for more data. Absent if this member does not limit it. */
   readonly capacity?:
-    | Pick<CapacityGuard, 'bytes' | 'requireRoomForUpdates' | 'countAsReusable'>
+    | Pick<CapacityGuard, 'bytes' | 'neededFree' | 'requireRoomForUpdates' | 'countAsReusable'>
     | undefined;
+  /** The disk space that backups may use. `openRuntime()` adds it. */
+  readonly backupSpace?: BackupSpace;
   /**
    * Rebuilds the database without its free pages, even if `space` rejects writes. Absent for the embedded engine.
    *

@@ -24,6 +24,11 @@ export function isRejected(change: 'insert' | 'update', { needed, available }: D
     : needed > available * UPDATE_TOLERANCE;
 }
 
+/** The free space that a member whose Raft files have `fileBytes` needs in order to accept inserts. */
+export function neededFree({ needed }: DiskUsage, fileBytes: number): number {
+  return Math.max(0, needed + INSERT_MARGIN_BYTES - fileBytes);
+}
+
 /**
  * Whether a member would work again if it replaced its files with a new copy of the database.
  *

@@ -5,6 +5,8 @@ import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { BackupSpace } from './backup-space.js';
+import type { DiskSpace } from './decide-space.js';
 import { openDqlite, type OnRound } from './dqlite-runtime.js';
 import type { DatabaseRuntime, OpenOptions } from './database-runtime.js';
 import { isMoveCommitted, moveToDqlite, ORIGINAL_FILE } from './move-to-dqlite.js';
@@ -47,14 +49,20 @@ async function open(
     await engineFile.write(options.directory, name);
   }
   // The guard would also count what XFS reserves for the temporary files in the state directory.
-  for (const directory of [dirname(options.directory), options.directory])
-    limitPreallocation(directory);
+  for (const folder of [dirname(options.directory), options.directory]) limitPreallocation(folder);
   const { minimumFreeBytes, logger } = args;
-  const guard = new SpaceGuard({ directory: options.directory, minimumFreeBytes, logger });
+  const { directory } = options;
+  const backups = new BackupSpace({ directory, minimumFreeBytes, logger });
+  await backups.open();
+  const reclaim = (space: DiskSpace): Promise<number> => backups.reclaim(space);
+  const guard = new SpaceGuard({ directory, minimumFreeBytes, logger, reclaim });
   try {
-    return name === 'dqlite'
-      ? await openDqlite(args, options, onRound, guard)
-      : openSqlite(args, options, onRound, guard);
+    const runtime =
+      name === 'dqlite'
+        ? await openDqlite(args, options, onRound, guard)
+        : openSqlite(args, options, onRound, guard);
+    backups.leaveFree(() => runtime.capacity?.neededFree ?? 0);
+    return Object.assign(runtime, { backupSpace: backups });
   } catch (error) {
     await guard.close();
     // If the disk is full, report that as the reason why the node did not start.

@@ -29,6 +29,8 @@ export interface SpaceGuardDeps {
   /** Bytes to keep free. 0 disables the guard. */
   readonly minimumFreeBytes: number;
   readonly logger: Pick<EventLogger, 'log' | 'error'>;
+  /** Deletes files that the database may displace, if it needs their space. Resolves to the bytes that it has freed. */
+  readonly reclaim?: (space: DiskSpace) => Promise<number>;
   readonly intervalMs?: number;
   readonly read?: (directory: string) => Promise<DiskSpace>;
 }
@@ -89,7 +91,10 @@ export class SpaceGuard extends EventEmitter<{ low: []; exhausted: []; regained:
   private async poll(signal: AbortSignal): Promise<number> {
     const { directory, minimumFreeBytes, logger, read = readSpace } = this.deps;
     try {
-      const reading = read(directory);
+      const reading = read(directory).then(async (space) => ({
+        ...space,
+        free: space.free + ((await this.deps.reclaim?.(space)) ?? 0),
+      }));
       // A system call cannot be aborted, so `close()` must not wait for one on a hung disk.
       if (!(await untilAbort(reading, signal))) return POLL_INTERVAL_MS;
       this.space = await reading;

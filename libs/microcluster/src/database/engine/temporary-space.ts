@@ -2,7 +2,7 @@
 import { access, constants } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { isInMemory } from '@microcluster/dqlite/internal/file-system';
-import { reserveOf } from './decide-space.js';
+import { enoughFrom } from './decide-space.js';
 import { processMemory } from './process-memory.js';
 import { readSpace } from './space-guard.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -49,7 +49,7 @@ export async function findTemporarySpace(
 async function usableBytes(directory: string, minimumFreeBytes: number): Promise<number> {
   await access(directory, constants.W_OK);
   const disk = await readSpace(directory);
-  const usable = disk.free - reserveOf(disk, minimumFreeBytes);
+  const usable = disk.free - enoughFrom(disk, minimumFreeBytes);
   if (!(await isInMemory(directory))) return usable;
   return Math.min(usable, (await processMemory(process.pid)).available * MEMORY_SHARE);
 }

@@ -1,4 +1,4 @@
-/** The provider that takes scheduled backups. */
+/** The providers that take and list backups. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Provider } from '@nestjs/common';
@@ -7,10 +7,16 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
+import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
+import { AccessKeySeal } from '../../operations/backup/access-key-seal.js';
+import { BackupCatalog } from '../../operations/backup/backup-catalog.js';
+import { BackupSettingsStore } from '../../operations/backup/backup-settings-store.js';
+import { Destinations } from '../../operations/backup/destinations.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
-import { sourceOf, takeBackup } from '../../operations/backup/take-backup.js';
+import { sourceOf } from '../../operations/backup/take-backup.js';
 import { StorageSurvey } from '../../operations/resources/storage-survey.js';
 import { ClusterEvents } from '../../operations/events/cluster-events.js';
+import { sameAddress } from '../../protocol/address.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -26,34 +32,70 @@ export const BACKUP_PROVIDERS: Provider[] = [
     runtime: MemberRuntime,
     peers: Peers,
   }),
+  provide(AccessKeySeal, { state: StateDirectory, peers: Peers }),
+  provide(BackupSettingsStore, { args: DAEMON_ARGS, coreTables: CoreTables, seal: AccessKeySeal }),
+  provide(BackupCatalog, {
+    args: DAEMON_ARGS,
+    state: StateDirectory,
+    identity: MemberIdentity,
+    peers: Peers,
+    coreTables: CoreTables,
+    settings: BackupSettingsStore,
+  }),
   provide(
-    ScheduledBackups,
+    Destinations,
     {
       args: DAEMON_ARGS,
       state: StateDirectory,
       identity: MemberIdentity,
-      daemon: Daemon,
       runtime: MemberRuntime,
       coreTables: CoreTables,
-      events: ClusterEvents,
-      clock: ClusterClock,
     },
-    ({ args, state, identity, daemon, runtime, coreTables, events, clock }) =>
-      new ScheduledBackups({
+    ({ args, state, identity, runtime, coreTables }) => {
+      const limited = (signal: AbortSignal) => anySignal(signal, timeLimit(args.timeouts.request));
+      return new Destinations({
+        own: args.backups,
         state,
-        settings: args.backups,
-        isOpen: () => daemon.databaseStatus().open,
-        take: (signal) => takeBackup(sourceOf({ args, state, identity, runtime }), signal),
+        source: () => sourceOf({ args, state, identity, runtime }),
         clusterId: async (signal) =>
           (await coreTables.read(({ backupId }) => backupId.read(), { signal })) ??
           coreTables.write(({ backupId }) => backupId.readOrCreate(), { idempotent: true }),
-        isLeader: async (signal) => {
-          const deadline = anySignal(signal, timeLimit(args.timeouts.request));
-          return (await runtime.opened.leader(deadline)) === identity.address;
-        },
+        isLeader: async (signal) =>
+          (await runtime.opened.leader(limited(signal))) === identity.address,
+        isVoter: async (signal) =>
+          (await runtime.opened.members(limited(signal))).some(
+            ({ address, role }) => role === 'voter' && sameAddress(address, identity.address),
+          ),
+      });
+    },
+  ),
+  provide(
+    ScheduledBackups,
+    {
+      args: DAEMON_ARGS,
+      daemon: Daemon,
+      upgrades: UpgradeCoordinator,
+      destinations: Destinations,
+      settings: BackupSettingsStore,
+      events: ClusterEvents,
+      clock: ClusterClock,
+    },
+    ({ args, daemon, upgrades, destinations, settings, events, clock }) => {
+      const backups = new ScheduledBackups({
+        destinations,
+        settings,
+        isOpen: () => daemon.databaseStatus().open,
         now: () => clock.now(),
         publish: (event) => events.publish(event),
         logger: args.logger,
-      }),
+      });
+      upgrades.onBeforeMigration((schema, signal) => backups.beforeMigration(schema, signal));
+      daemon.onTransition(({ name }) => {
+        if (name !== 'resetting' && name !== 'not-initialised') return;
+        backups.reset();
+        settings.forget();
+      });
+      return backups;
+    },
   ),
 ];

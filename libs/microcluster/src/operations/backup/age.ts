@@ -64,6 +64,20 @@ export async function readIdentities(file: string): Promise<Decrypter> {
 }
 
 /**
+ * Decrypts the one backup that has this file key.
+ *
+ * @throws InvalidValueError unless `hex` has the length of a file key
+ */
+export function withFileKey(hex: string): Decrypter {
+  if (!/^[0-9a-f]{32}$/i.test(hex)) {
+    throw new InvalidValueError('The file key of a backup must have 32 hexadecimal digits');
+  }
+  const decrypter = new Decrypter();
+  decrypter.addIdentity({ unwrapFileKey: () => Buffer.from(hex, 'hex') });
+  return decrypter;
+}
+
+/**
  * Yields the plaintext. It is complete only if the iteration ends without an error.
  *
  * @param source how error messages refer to the backup

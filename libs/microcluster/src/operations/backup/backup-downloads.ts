@@ -8,7 +8,7 @@ import type { BackupDownload } from '../../protocol/backup-status.js';
 const MAX_DOWNLOADS = 32;
 const ID = /^[\w-]{1,64}$/;
 
-/** Takes a backup, and calls `onCopied` with its approximate size before it returns the stream. */
+/** Takes or opens a backup. It calls `onCopied` with the approximate size, if it knows that. */
 type TakeBackup = (onCopied: (bytes: number) => void) => Promise<Readable>;
 
 export class BackupDownloads {
@@ -32,7 +32,8 @@ export class BackupDownloads {
     const fail = (error: string): void => void Object.assign(download, { state: 'failed', error });
     let backup: Readable;
     try {
-      backup = await take((total) => Object.assign(download, { state: 'sending', total }));
+      backup = await take((total) => (download.total = total));
+      download.state = 'sending';
     } catch (error) {
       fail(messageOf(error));
       throw error;

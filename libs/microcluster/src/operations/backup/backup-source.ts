@@ -6,15 +6,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
-import type { Decrypter } from 'age-encryption';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { isS3Url, parseS3Url, s3UrlOf } from '../../settings/s3-settings.js';
+import { assertPlaintextAllowed, decrypted, encodingOf, HEAD_BYTES } from './decrypt-backup.js';
 import type { Bytes } from './storage/backup-storage.js';
 import { latestOf, listStoredBackups, storageAt, type StorageOptions } from './stored-backups.js';
-
-const AGE_MAGIC = 'age-encryption.org/';
-const ARMOR_MAGIC = '-----BEGIN AGE ENCRYPTED FILE-----';
-const HEAD_BYTES = 64;
 
 /** Options that select a backup and decrypt it. */
 export interface BackupSourceOptions extends StorageOptions {
@@ -78,55 +74,6 @@ async function needsCopy(file: string): Promise<boolean> {
   // The verification explains what is wrong with anything else.
   if (!status.isFile()) return status.isFIFO();
   return encodingOf(await buffer(createReadStream(file, { end: HEAD_BYTES - 1 }))) !== 'plain';
-}
-
-function encodingOf(head: Uint8Array): 'age' | 'armor' | 'plain' {
-  const text = new TextDecoder().decode(head.subarray(0, HEAD_BYTES));
-  if (text.startsWith(AGE_MAGIC)) return 'age';
-  return text.trimStart().startsWith(ARMOR_MAGIC) ? 'armor' : 'plain';
-}
-
-/** Write access to the storage is enough to forge a backup that is not encrypted, so it never stands in for one that is. */
-function assertPlaintextAllowed(location: string, identities: Decrypter | undefined): void {
-  const remedies = [
-    ...(/\.age$/i.test(location) ? ['remove .age from its name'] : []),
-    ...(identities === undefined ? [] : ['omit --identity']),
-  ];
-  if (remedies.length === 0) return;
-  throw new InvalidValueError(
-    `${location} is not encrypted, so it may have been replaced. If you trust it, ${remedies.join(' and ')}`,
-  );
-}
-
-/** The first chunk of a storage is long enough to tell. */
-async function* decrypted(
-  bytes: Bytes,
-  location: string,
-  identities: Decrypter | undefined,
-): Bytes {
-  const iterator = bytes[Symbol.asyncIterator]();
-  try {
-    const first = await iterator.next();
-    if (first.done === true) return;
-    const all = (async function* () {
-      yield first.value;
-      yield* { [Symbol.asyncIterator]: () => iterator };
-    })();
-    const encoding = encodingOf(first.value);
-    if (encoding === 'plain') {
-      assertPlaintextAllowed(location, identities);
-      return yield* all;
-    }
-    if (identities === undefined) {
-      throw new InvalidValueError(
-        `${location} is encrypted; pass the file with its age private key as --identity FILE`,
-      );
-    }
-    const { decrypt, withoutArmor } = await import('./age.js');
-    yield* decrypt(encoding === 'armor' ? withoutArmor(all) : all, identities, location);
-  } finally {
-    await iterator.return?.();
-  }
 }
 
 /**

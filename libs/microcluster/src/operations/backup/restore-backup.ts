@@ -38,6 +38,7 @@ import {
   isReserved,
   missingTables,
   planRestore,
+  type InspectedBackup,
   type ReleaseVersions,
 } from './restore-plan.js';
 
@@ -47,6 +48,8 @@ const TYPEORM_METADATA = 'typeorm_metadata';
 export interface RestoreOptions {
   /** This member's features, for their option `beforeRestore`. */
   readonly features?: readonly Feature[];
+  /** Called after the file has been verified, and before the transaction begins. */
+  readonly onVerified?: (backup: InspectedBackup) => Promise<void>;
   /** Called before the commit, when the file is no longer needed. */
   readonly onRead?: () => Promise<void>;
 }
@@ -76,11 +79,12 @@ export async function restoreBackup(
   versions: ReleaseVersions,
   update: (engine: SqlEngine, targets: OwnerVersions) => Promise<unknown>,
   signal: AbortSignal,
-  { features: declared = [], onRead }: RestoreOptions = {},
+  { features: declared = [], onVerified, onRead }: RestoreOptions = {},
 ): Promise<RestoreOutcome> {
   // Verify the whole file first, so that a corrupt file never holds the write lock.
   const backup = await inspectBackup(file, source, sql.name, signal);
   const { header } = backup;
+  await onVerified?.(backup);
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const executor = executorOn(connection, options);
     const plan = await planRestore(connection, backup, versions, options);

@@ -6,6 +6,7 @@ import { addAbortSignal, type Readable } from 'node:stream';
 import type { SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import type { BackupSpace } from '../../database/engine/backup-space.js';
 import type { CapacityGuard } from '../../database/engine/capacity-guard.js';
 import { readDatabaseSize } from '../../database/engine/database-size.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
@@ -39,6 +40,7 @@ export interface BackupSource extends TemporarySpace {
   /** Name of this member. */
   readonly member: string;
   readonly capacity?: Pick<CapacityGuard, 'countAsReusable'> | undefined;
+  readonly space?: BackupSpace | undefined;
 }
 
 /** The backup source for a running member. */
@@ -56,10 +58,11 @@ export function sourceOf({
   return {
     sql: withPriority(runtime.opened.sql),
     capacity: runtime.opened.capacity,
+    space: runtime.opened.backupSpace,
     application: args.version,
     member: identity.name,
     stateDir: state.path,
-    backupDir: args.backups?.directory,
+    backupDir: args.backups.directory,
     minimumFreeBytes: args.minimumFreeBytes,
   };
 }
@@ -67,24 +70,26 @@ export function sourceOf({
 /**
  * Copies all tables in one read transaction, which does not block writers.
  *
- * @param onCopied receives the size of the backup, without its trailer
+ * @param onCopied receives the size of the backup, without its trailer. If it throws, there is no backup.
  * @returns a stream of the backup; the underlying file is already unlinked
  * @throws MicroclusterError `FAILED` if there is not enough disk space; the abort reason of `signal`
  */
 export async function takeBackup(
   source: BackupSource,
   signal: AbortSignal,
-  onCopied?: (bytes: number) => void,
+  onCopied?: (bytes: number) => unknown,
 ): Promise<Readable> {
-  const { total, free } = await readDatabaseSize(source.sql, { signal });
-  const root = await findTemporarySpace(source, total - free);
-  return withScratchDirectory(root, randomUUID(), async (directory) => {
+  const bytes = await estimateBackup(source, signal);
+  using claim = source.space?.claim(bytes);
+  const root = await findTemporarySpace(source, claim?.total ?? bytes);
+  return await withScratchDirectory(root, randomUUID(), async (directory) => {
     const file = path.join(directory, 'backup');
     const handle = await open(file, 'w+', 0o600);
     try {
       source.capacity?.countAsReusable(handle);
       const header = await copyInto(file, source, signal);
-      onCopied?.((await handle.stat()).size);
+      claim?.[Symbol.dispose]();
+      await onCopied?.((await handle.stat()).size);
       const database = handle.createReadStream({ highWaterMark: CHUNK_BYTES });
       return addAbortSignal(signal, sealBackup(database, header));
     } catch (error) {
@@ -92,6 +97,12 @@ export async function takeBackup(
       throw error;
     }
   });
+}
+
+/** The approximate size of a backup, in bytes. */
+export async function estimateBackup({ sql }: BackupSource, signal: AbortSignal): Promise<number> {
+  const { total, free } = await readDatabaseSize(sql, { signal });
+  return total - free;
 }
 
 async function copyInto(

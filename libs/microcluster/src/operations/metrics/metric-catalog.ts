@@ -145,7 +145,7 @@ export const METRICS = {
   diskSize: gauge('microcluster_disk_size_bytes', 'Size of that file system'),
   backupTime: gauge(
     'microcluster_backup_newest_timestamp_seconds',
-    'When the newest scheduled backup in `destination` (directory or s3) was taken, as a Unix timestamp; absent ' +
+    'When the newest scheduled backup in `destination` (automatic, directory or s3) was taken, as a Unix timestamp; absent ' +
       'until this member has seen one',
     ['destination'],
   ),

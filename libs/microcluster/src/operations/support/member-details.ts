@@ -54,10 +54,9 @@ export function describeSettings(args: ParsedDaemonArgs): MemberDetails['setting
         maxWriteWaitMs === undefined ? [] : [[`servers.${name}.maxWriteWaitMs`, maxWriteWaitMs]],
       ),
     ),
-    ...(backups !== undefined && {
-      'backups.intervalMs': backups.intervalMs,
-      'backups.keep': backups.keep,
-      'backups.encrypted': backups.recipients.length > 0,
-    }),
+    'backups.automatic': backups.automatic,
+    ...(backups.intervalMs !== undefined && { 'backups.intervalMs': backups.intervalMs }),
+    ...(backups.keep !== undefined && { 'backups.keep': backups.keep }),
+    ...(backups.recipients.length > 0 && { 'backups.encrypted': true }),
   };
 }
