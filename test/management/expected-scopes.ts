@@ -65,7 +65,13 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/control/backup',
     'GET /core/control/backup-downloads/{id}',
     'GET /core/control/backups',
+    'GET /core/control/backups/file',
+    'GET /core/control/backups/head',
+    'GET /core/control/backups/settings',
+    'GET /core/control/backups/stored',
+    'POST /core/control/backups/stored',
   ],
+  'backup:settings': ['PATCH /core/control/backups/settings', 'POST /core/control/backups/test'],
   restore: ['POST /core/control/restore', 'POST /core/control/restore-preview'],
   members: [
     'DELETE /core/1.0/cluster/{name}',

@@ -15,12 +15,14 @@ const root = await mkdtemp(path.join(tmpdir(), 'backup-settings-'));
 afterAll(() => rm(root, { recursive: true }));
 
 describe('the backup settings', () => {
-  it('are off without a destination, whatever other variables are set', () => {
-    expect(parseBackups(undefined, { ...KEYS, MICROCLUSTER_BACKUP_S3_URL: ' ' })).toBeUndefined();
+  it('have no destination and no automatic backups in a test, unless it asks for them', () => {
+    const none = { automatic: false, recipients: [] };
+    expect(parseBackups(undefined, { ...KEYS, MICROCLUSTER_BACKUP_S3_URL: ' ' })).toEqual(none);
+    expect(parseBackups({}, { MICROCLUSTER_BACKUP_AUTOMATIC: 'true' }).automatic).toBe(true);
   });
 
-  it('have defaults for a directory', () => {
-    const defaults = { recipients: [], intervalMs: 86_400_000, keep: 7 };
+  it("leave the schedule to the cluster's settings", () => {
+    const defaults = { automatic: false, recipients: [] };
     expect(parseBackups({ directory: 'b' }, KEYS)).toEqual({
       directory: path.resolve('b'),
       ...defaults,
@@ -78,8 +80,7 @@ describe('the backup settings', () => {
     expect(parse).not.toThrow('hidden');
   });
 
-  it('reject an option without a destination, and S3 without credentials', () => {
-    expect(() => parseBackups({ keep: 3 }, {})).toThrow('need a destination');
+  it('reject S3 without credentials', () => {
     expect(() => parseBackups(undefined, S3)).toThrow('S3 needs credentials');
   });
 

@@ -14,7 +14,12 @@ let leaders: string[];
 let events: string[];
 let stop: AbortController;
 
-function start(member: string, faults: Partial<BackupStorage> = {}, settings = {}): BackupSchedule {
+function start(
+  member: string,
+  faults: Partial<BackupStorage> = {},
+  settings = {},
+  kind = 's3',
+): BackupSchedule {
   const storage: BackupStorage = {
     location: 'shared',
     list: async () => [...files.keys()].map((name) => ({ name, size: 1 })),
@@ -27,17 +32,18 @@ function start(member: string, faults: Partial<BackupStorage> = {}, settings = {
     removeAbandoned: async () => undefined,
     ...faults,
   };
+  const lastKnown = { intervalMs: DAY, keep: 1, recipients: [], ...settings };
   const schedule = new BackupSchedule(
-    {
-      kind: 's3',
+    () => ({
+      kind,
       location: 'shared',
       open: async () => ({ storage, mark: MARK }),
       isResponsible: async () => leaders.includes(member),
-    },
+      take: (write) => write(Readable.from([])),
+    }),
     {
-      settings: { intervalMs: DAY, keep: 1, recipients: [], ...settings },
+      settings: { lastKnown, effective: async () => lastKnown },
       isOpen: () => true,
-      take: async () => Readable.from([]),
       publish: ({ name }) => void events.push(name),
       logger: { log: ignore, warn: ignore, error: ignore },
     },
@@ -109,7 +115,7 @@ describe('a schedule that the members share', () => {
     start('c2');
     await vi.advanceTimersByTimeAsync(2.5 * MINUTE);
     expect([...files.values()]).toEqual(['old']);
-    expect(failing.status).toMatchObject({ failure: 'denied', failures: 3 });
+    expect(failing.status).toMatchObject({ failure: 'denied', failures: 2 });
     leaders = ['c2'];
     await vi.advanceTimersByTimeAsync(3 * MINUTE);
     expect(failing.status.failure).toBeUndefined();
@@ -120,7 +126,51 @@ describe('a schedule that the members share', () => {
     const schedule = start('c1', { remove: denied });
     await vi.advanceTimersByTimeAsync(DAY / 2);
     expect([...files.values()]).toEqual(['old', 'c1']);
-    expect(schedule.status.failure).toBe('denied');
+    expect(schedule.status.failure).toContain('an expired one cannot be deleted: denied');
+  });
+
+  it('deletes the other expired backups if one is on hold', async () => {
+    const [held] = files.keys();
+    start('c1', { remove: async (name) => (name === held ? denied() : void files.delete(name)) });
+    await vi.advanceTimersByTimeAsync(3.5 * DAY);
+    expect([...files.values()]).toEqual(['old', 'c1']);
+  });
+
+  it('stores a backup although the cleanup of abandoned uploads fails', async () => {
+    const schedule = start('c1', { removeAbandoned: denied });
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect([...files.values()]).toEqual(['c1']);
+    expect(schedule.status.failure).toBeUndefined();
+  });
+
+  it('repeats a failing upload with a growing delay, and at once after a change', async () => {
+    const write = vi.fn<() => Promise<never>>(denied);
+    const schedule = start('c1', { write });
+    await vi.advanceTimersByTimeAsync(25 * MINUTE);
+    expect(write).toHaveBeenCalledTimes(5);
+    await vi.advanceTimersByTimeAsync(DAY);
+    expect(write).toHaveBeenCalledTimes(12);
+    schedule.restart();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(write).toHaveBeenCalledTimes(13);
+  });
+
+  it('follows the time of day across a change to summer time', async () => {
+    vi.setSystemTime('2026-03-27T12:00Z');
+    start('c1', {}, { keep: 9, daily: { time: '02:30', timeZone: 'Europe/Berlin' } });
+    await vi.advanceTimersByTimeAsync(3 * DAY);
+    const times = [...files.keys()].slice(1).map((name) => /-(\d\dT\d{4})/.exec(name)?.[1]);
+    expect(times).toEqual(['27T1200', '28T0130', '29T0130', '30T0030']);
+  });
+
+  it('keeps any other backup for a week, and until the scheduled ones have replaced it', async () => {
+    const schedule = start('c1', {}, { keep: 2 });
+    void schedule.take('restore', stop.signal);
+    const hasIt = () => [...files.keys()].some((name) => name.endsWith('-before-restore.mcb'));
+    await vi.advanceTimersByTimeAsync(6.5 * DAY);
+    expect([hasIt(), files.size]).toEqual([true, 3]);
+    await vi.advanceTimersByTimeAsync(DAY);
+    expect([hasIt(), files.size]).toEqual([false, 2]);
   });
 });
 
@@ -133,4 +183,14 @@ it.each([
   await vi.advanceTimersByTimeAsync((minutes + 2) * MINUTE);
   expect(schedule.status.failure).toContain(`did not finish within ${minutes} minutes`);
   expect(hang).toHaveBeenCalledTimes(2);
+});
+
+it('takes no automatic backup on a former voter, and deletes its backups as they age', async () => {
+  start('c1', {}, { keep: 7 }, 'automatic');
+  await vi.advanceTimersByTimeAsync(2.5 * DAY);
+  leaders = [];
+  await vi.advanceTimersByTimeAsync(5 * DAY);
+  expect([...files.values()]).toEqual(['c1', 'c1']);
+  await vi.advanceTimersByTimeAsync(2 * DAY);
+  expect(files.size).toBe(0);
 });

@@ -4,7 +4,8 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import type { LoggerService } from '@nestjs/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ScheduledBackups, type ScheduledBackupsDeps } from './scheduled-backups.js';
+import { Destinations } from './destinations.js';
+import { ScheduledBackups } from './scheduled-backups.js';
 import { textBackup } from './legacy/text-backup.fixture.js';
 
 let root: string;
@@ -37,14 +38,14 @@ async function intact(): Promise<Readable> {
   return Readable.from([textBackup(header, [])]);
 }
 
-function start(deps: Partial<ScheduledBackupsDeps> = {}): void {
+function start({ take = intact, ...deps } = {}): void {
+  const lastKnown = { intervalMs: 50, keep: 2, recipients: [] };
+  const own = { automatic: false, directory };
+  const destination = new Destinations({ own, state: { path: root } }).directory;
   running = new ScheduledBackups({
-    settings: { directory, intervalMs: 50, keep: 2, recipients: [] },
-    state: { path: root },
+    destinations: { directory: { ...destination, take: async (write) => write(await take()) } },
+    settings: { lastKnown, effective: async () => lastKnown },
     isOpen: () => true,
-    take: intact,
-    clusterId: () => Promise.resolve('0123456789abcdef'),
-    isLeader: () => Promise.resolve(true),
     publish: () => undefined,
     logger,
     ...deps,
