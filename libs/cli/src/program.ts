@@ -12,7 +12,7 @@ import {
   defineUsers,
 } from './definitions/access.js';
 import { defineCertificates } from './definitions/certificates.js';
-import { defineCluster, defineInit } from './definitions/cluster.js';
+import { defineCluster, defineInit, defineStartEmpty } from './definitions/cluster.js';
 import {
   defineDescribe,
   defineDoctor,
@@ -171,6 +171,7 @@ function defineCommands(
   program.commandsGroup('Formation:');
   defineInit(program, definitions);
   defineTokens(program, definitions);
+  if (!isAdded('start-empty')) defineStartEmpty(program, definitions);
   if (!isAdded('secret')) defineSecret(program, terminal);
   if (!isAdded('formation')) defineFormation(program, definitions);
 

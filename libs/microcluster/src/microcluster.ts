@@ -82,6 +82,15 @@ export class Microcluster extends MicroclusterControl<Fix> {
   }
 
   /**
+   * Like {@link newCluster}, but the cluster starts the application only after a backup has been restored into it.
+   * Default timeout: 5 minutes.
+   */
+  rebuildCluster(name: string, address: string, options: InitialiseOptions = {}): Promise<void> {
+    const control = { name, address, bootstrap: false, rebuild: true, join_token: '' };
+    return this.#initialize(control, options);
+  }
+
+  /**
    * Joins the cluster that issued `token`, as the member `name` at `address` (`ip:port` or `host:port`). Default timeout: 5 minutes.
    */
   joinCluster(

@@ -10,25 +10,28 @@ import { joinToken, type TokenOptions } from './join-token.js';
 /** The flags of the command. */
 interface InitOptions extends TokenOptions {
   readonly bootstrap?: boolean;
+  readonly rebuild?: boolean;
   /** `key=value` pairs that are passed to the hooks. */
   readonly config: readonly string[];
 }
 
-/** Makes the daemon the member `name` at `address`. Prints only the hooks that take long. */
+/** Makes the daemon the member `name` at `address`. Prints only the hooks that take long, and the next step of a rebuild. */
 export async function init(
   settings: Settings,
   name: string,
   address: string,
   options: InitOptions,
 ): Promise<void> {
-  const bootstrap = options.bootstrap === true;
+  const rebuild = options.rebuild === true;
+  const bootstrap = options.bootstrap === true || rebuild;
   if (bootstrap && (options.token !== undefined || options.tokenFile !== undefined)) {
-    throw new Error('Option must be one of bootstrap or token');
+    throw new Error(`Option must be one of ${rebuild ? 'rebuild' : 'bootstrap'} or token`);
   }
   assertAddress(address);
   const config = parseConfig(options.config);
   const token = bootstrap ? '' : await joinToken(settings, name, options);
-  const body = { bootstrap, config, join_token: token, address, name };
+  const operation = rebuild ? { bootstrap: false, rebuild } : { bootstrap };
+  const body = { ...operation, config, join_token: token, address, name };
   const label = bootstrap ? 'Bootstrapping the cluster' : 'Joining the cluster';
   const watch = async () => databaseStatus(settings);
   const query = { ...(settings.hasTimeout === true && { timeout_ms: String(settings.timeoutMs) }) };
@@ -36,6 +39,10 @@ export async function init(
   await withProgress(settings, label, (progress) => withHookProgress(settings, progress, send), {
     watch,
   });
+  if (!rebuild) return;
+  settings.terminal.err(
+    'The cluster awaits a restore. Add the other members under their former names, and then run "restore".\n',
+  );
 }
 
 /** The daemon's reason why it cannot list members yet, or an empty string once it can. */

@@ -14,6 +14,7 @@ interface ListOptions {
 export function defineInit(program: Command, { name, lazy }: Definitions): void {
   leaf(program, 'init <name> <address>', 'Bootstrap a new cluster or join an existing one', '5m')
     .option('--bootstrap', 'bootstrap a new cluster')
+    .option('--rebuild', 'bootstrap a cluster that starts the application only after a restore')
     .option(
       '--token <token>',
       'join the cluster that issued this token; - reads it from standard input',
@@ -31,6 +32,12 @@ export function defineInit(program: Command, { name, lazy }: Definitions): void 
     .action(
       lazy(async () => (await import('../commands/init.js')).init, { needs: 'state-directory' }),
     );
+}
+
+export function defineStartEmpty(program: Command, { lazy }: Definitions): void {
+  leaf(program, 'start-empty', 'Start a cluster that awaits a restore without a backup', '30s')
+    .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
+    .action(lazy(async () => (await import('../commands/start-empty.js')).startEmpty));
 }
 
 export function defineCluster(

@@ -20,6 +20,7 @@ import { HooksEndpoints } from './cluster/hooks.endpoints.js';
 import { ImportEndpoints } from './operations/import.endpoints.js';
 import { LeaderEndpoints } from './operations/leader.endpoints.js';
 import { MoveEndpoints } from './operations/move.endpoints.js';
+import { RebuildEndpoints } from './operations/rebuild.endpoints.js';
 import { RemovalEvidenceEndpoints } from './operations/removal-evidence.endpoints.js';
 import { ReportEndpoints } from './operations/report.endpoints.js';
 import { ResetEndpoints } from './auth/reset.endpoints.js';
@@ -73,6 +74,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   BackupEndpoints,
   BackupSettingsEndpoints,
   RestoreEndpoints,
+  RebuildEndpoints,
   ImportEndpoints,
   ExtensionEndpoints,
 ];

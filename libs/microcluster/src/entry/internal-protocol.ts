@@ -8,6 +8,7 @@ export * from '../protocol/credentials.js';
 export { rawFields } from '../protocol/go-object.js';
 export * from '../protocol/running-hooks.js';
 export * from '../protocol/schemas.js';
+export * from '../protocol/rebuild.js';
 export * from '../protocol/reset.js';
 export * from '../protocol/setup.js';
 export * from '../protocol/sql-stream.js';

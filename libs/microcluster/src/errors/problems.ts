@@ -215,6 +215,16 @@ export const REASONS = {
     isLocal: true,
   },
   /**
+   * The cluster was created with "Rebuild from a backup". [Restore a backup, or start empty](../operate/rebuild.md).
+   *
+   * @message The cluster awaits a restore: the application has not started
+   */
+  RESTORE_AWAITED: {
+    refines: 'UNAVAILABLE',
+    description: 'The cluster awaits a restore',
+    hint: 'add the other members and restore a backup, or run "microctl start-empty"',
+  },
+  /**
    * Go members, and releases without support for host names, accept only IP addresses. Give every member an `ip:port`
    * address, or first replace those members.
    *

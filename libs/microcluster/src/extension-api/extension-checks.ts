@@ -23,27 +23,29 @@ export class ExtensionChecks {
 
   /** Never rejects. */
   async findings(): Promise<ReportedFinding[]> {
-    const results = this.methods.of('doctor').map(async (method): Promise<ReportedFinding[]> => {
-      const check = method.name;
-      try {
-        return findingsSchema.parse(await run(method)).map((finding) => ({ ...finding, check }));
-      } catch (error) {
-        const reason =
-          error instanceof z.ZodError ? 'it returned no findings array' : errorMessage(error);
-        const problem = `${CHECK_FAILED}: ${reason}`;
-        const repair = 'Fix the other problems first, then run the doctor again';
-        return [
-          { check, severity: 'warning', problem, repair, summary: CHECK_FAILED, scope: 'member' },
-        ];
-      }
-    });
+    const results = this.methods
+      .callable('doctor')
+      .map(async (method): Promise<ReportedFinding[]> => {
+        const check = method.name;
+        try {
+          return findingsSchema.parse(await run(method)).map((finding) => ({ ...finding, check }));
+        } catch (error) {
+          const reason =
+            error instanceof z.ZodError ? 'it returned no findings array' : errorMessage(error);
+          const problem = `${CHECK_FAILED}: ${reason}`;
+          const repair = 'Fix the other problems first, then run the doctor again';
+          return [
+            { check, severity: 'warning', problem, repair, summary: CHECK_FAILED, scope: 'member' },
+          ];
+        }
+      });
     return (await Promise.all(results)).flat();
   }
 
   /** Never rejects. */
   readiness(): Promise<HealthCheck[]> {
     return Promise.all(
-      this.methods.of('readiness').map((method) =>
+      this.methods.callable('readiness').map((method) =>
         run(method).then(
           (): HealthCheck => ({ name: method.name, status: 'ok', reason: 'the check passed' }),
           (error): HealthCheck => ({
@@ -57,12 +59,12 @@ export class ExtensionChecks {
   }
 
   hasReadinessCheck(name: string): boolean {
-    return this.methods.of('readiness').some((method) => method.name === name);
+    return this.methods.callable('readiness').some((method) => method.name === name);
   }
 
   /** What the failed readiness checks have thrown. Never rejects. */
   async readinessErrors(): Promise<unknown[]> {
-    const results = await Promise.allSettled(this.methods.of('readiness').map(run));
+    const results = await Promise.allSettled(this.methods.callable('readiness').map(run));
     return results.flatMap((result): unknown[] =>
       result.status === 'rejected' ? [result.reason] : [],
     );

@@ -3,7 +3,10 @@ import { withSqlOptions } from '@microcluster/dqlite';
 import { Injectable } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
 import { ActiveProviders } from '../cluster/hooks/active-providers.js';
+import { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
+import { Rebuild } from '../cluster/records/rebuild.js';
 import { ConfigurationError } from '../errors/expected-failure.js';
+import { restoreAwaited } from '../errors/restore-awaited.js';
 import { witnessRejection } from '../errors/witness-rejection.js';
 import { extensionsOf, type Extension } from './decorators.js';
 
@@ -11,6 +14,7 @@ import { extensionsOf, type Extension } from './decorators.js';
 export type ExtensionMethod<Kind extends Extension['kind']> = Extension & {
   readonly kind: Kind;
   readonly instance: object;
+  readonly runsBeforeRestore: boolean;
   readonly call: (...args: unknown[]) => Promise<unknown>;
 };
 
@@ -22,6 +26,14 @@ const FOR_OPERATORS = new Set<Extension['kind']>([
   'command',
   'management-route',
   'management-files',
+]);
+
+/** What the providers with `@RunsOnWitness()`, such as the console, offer while the cluster awaits a restore. */
+const BEFORE_RESTORE = new Set<Extension['kind']>([
+  'route',
+  'management-route',
+  'management-files',
+  'authenticator',
 ]);
 
 /** Operators and probes must get a response under overload, so the statements of these methods have priority. */
@@ -57,6 +69,8 @@ export class ExtensionMethods {
   constructor(
     private readonly discovery: DiscoveryService,
     private readonly active: ActiveProviders,
+    private readonly rebuild: Rebuild,
+    private readonly hookGate: LifecycleHookGate,
   ) {}
 
   /**
@@ -67,6 +81,13 @@ export class ExtensionMethods {
   of<Kind extends Extension['kind']>(kind: Kind): ExtensionMethod<Kind>[] {
     this.found ??= this.scan();
     return this.found.filter((method): method is ExtensionMethod<Kind> => method.kind === kind);
+  }
+
+  /** Like {@link of}, without the methods that cannot be called because the cluster awaits a restore. */
+  callable<Kind extends Extension['kind']>(kind: Kind): ExtensionMethod<Kind>[] {
+    return this.of(kind).filter(
+      (method) => method.runsBeforeRestore || !this.rebuild.awaitsRestore,
+    );
   }
 
   private scan(): ExtensionMethod<Extension['kind']>[] {
@@ -85,16 +106,25 @@ export class ExtensionMethods {
       instances.add(instance);
     }
     const isActive = this.active.filter();
+    const runsOnWitness = this.active.witnessFilter();
     return [...instances].flatMap((instance) =>
       extensionsOf(instance).flatMap(({ key, ...extension }) => {
         const isOffered = isActive(instance) || FOR_OPERATORS.has(extension.kind);
+        const runsBeforeRestore = runsOnWitness(instance) && BEFORE_RESTORE.has(extension.kind);
         const invoke = async (...args: unknown[]): Promise<unknown> => {
           if (!isOffered) throw witnessRejection();
-          return Reflect.apply(Reflect.get(instance, key), instance, args);
+          const run = async (): Promise<unknown> =>
+            Reflect.apply(Reflect.get(instance, key), instance, args);
+          // Deliver a message, because its sender has started, and this member is about to.
+          if (!this.rebuild.awaitsRestore || extension.kind === 'message') return run();
+          if (!runsBeforeRestore) throw restoreAwaited();
+          return this.hookGate.runWithPriority(run);
         };
         const call = WITH_PRIORITY.has(extension.kind) ? withPriority(invoke) : invoke;
         // A member route stays, so that its caller learns the reason.
-        return isOffered || extension.kind === 'route' ? { ...extension, instance, call } : [];
+        return isOffered || extension.kind === 'route'
+          ? { ...extension, instance, runsBeforeRestore, call }
+          : [];
       }),
     );
   }

@@ -7,6 +7,8 @@ export interface Overview {
   /** The name of the serving member. */
   readonly member: string;
   readonly initialized: boolean;
+  /** `true` while the application is held back until a backup is restored. Absent otherwise. */
+  readonly awaits_restore?: boolean;
   /** The name of the leader. */
   readonly leader: string | null;
   readonly quorum: OverviewQuorum;

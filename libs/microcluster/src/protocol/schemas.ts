@@ -45,6 +45,8 @@ export const clusterMemberSchema = goObject({
   witness: z.boolean({ error: 'must be true or false' }).optional(),
   /** In a join request, whether the joining member can use host names as addresses. Go members cannot. */
   host_names: z.boolean({ error: 'must be true or false' }).optional(),
+  /** In a join request, whether the joining member holds back its application while the cluster awaits a restore. */
+  can_await_restore: z.boolean({ error: 'must be true or false' }).optional(),
   /** In a join request, what the joining member can serve without. Absent unless it supports online upgrades. */
   compatibility: z
     .object({ required_schema: countSchema, optional_extensions: extensionsSchema })
@@ -111,6 +113,11 @@ export type Server = z.output<typeof serverSchema>;
 /** Body of `POST /core/control`. */
 export const controlSchema = goObject({
   bootstrap: flagSchema,
+  /**
+   * Bootstraps a cluster that awaits a restore. Leave `bootstrap` false, so that a daemon which does not know this field
+   * rejects the request.
+   */
+  rebuild: z.boolean({ error: 'must be true or false' }).optional(),
   config: z.record(z.string(), z.string(), { error: 'must map strings to strings' }).default({}),
   join_token: textSchema,
   address: addressSchema,

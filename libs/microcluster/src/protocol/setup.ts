@@ -48,7 +48,12 @@ const administrator = {
   password: userRequestSchema.shape.password,
 };
 
-export const setupBootstrapSchema = onlyFields({ ...member, ...administrator });
+export const setupBootstrapSchema = onlyFields({
+  ...member,
+  ...administrator,
+  /** Whether the new cluster awaits a restore. */
+  rebuild: z.boolean({ error: 'must be true or false' }).optional(),
+});
 export type SetupBootstrap = z.output<typeof setupBootstrapSchema>;
 
 export const setupJoinSchema = onlyFields({ ...member, token: text });

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { rememberInterface } from '../../cluster/address-change/follow-ip.js';
 import type { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import type { RunningHooks } from '../../cluster/hooks/running-hooks.js';
-import type { Membership } from '../../cluster/join/membership.js';
+import { auditActionOf, type Membership } from '../../cluster/join/membership.js';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { Failpoint } from '../../cluster/member/failpoints.js';
@@ -118,7 +118,8 @@ export class Setup {
     const member = this.checkMember(request);
     checkField('password', () => requireStrongPassword(request.password, request.user));
     await this.run('new', source, async (operation) => {
-      await this.initialize(operation, { ...member, bootstrap: true, join_token: '' });
+      const { rebuild = false } = request;
+      await this.initialize(operation, { ...member, bootstrap: true, rebuild, join_token: '' });
       await this.addUser(operation, request);
     });
   }
@@ -214,7 +215,7 @@ export class Setup {
       if (step.endsWith(':prepared'))
         await rememberInterface(state.path, control.address, { isChosen: true });
     };
-    const action = control.bootstrap ? 'cluster.bootstrap' : 'cluster.join';
+    const action = auditActionOf(control);
     const { signal } = operation.canceled;
     return this.audited(operation, { action, target: control.name }, async () => {
       try {

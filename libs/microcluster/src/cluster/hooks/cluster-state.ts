@@ -30,7 +30,10 @@ export interface ClusterStateDeps {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
-  readonly daemon: Pick<DaemonView, 'databaseStatus'> & { readonly signal: AbortSignal };
+  readonly daemon: Pick<DaemonView, 'databaseStatus'> & {
+    readonly signal: AbortSignal;
+    readonly awaitsRestore: boolean;
+  };
   readonly runtime: { readonly opened: Pick<DatabaseRuntime, 'members' | 'leader'> };
   readonly upgrades: Release;
   readonly peers: Peers;
@@ -83,6 +86,14 @@ export class ClusterState {
    */
   get isWitness(): boolean {
     return this.deps.args.witness;
+  }
+
+  /**
+   * Whether the cluster is being rebuilt, and has no data yet. The restore will replace what a bootstrap or join hook
+   * writes to the database. It is `false` until the database has opened, and so in `@OnPreInit()`.
+   */
+  get awaitsRestore(): boolean {
+    return this.deps.daemon.awaitsRestore;
   }
 
   /**

@@ -119,15 +119,8 @@ export class LifecycleHookGate {
   }
 
   /** Runs application code that the daemon awaits. It may use an open database, and never waits for a closed one. */
-  async runWithPriority<T>(hook: () => Promise<T>): Promise<T> {
-    const caller = { hasPriority: true, hasEnded: false };
-    try {
-      return await this.context.run(caller, hook);
-    } finally {
-      // Work that the hook left running loses its priority.
-      caller.hasPriority = false;
-      caller.hasEnded = true;
-    }
+  runWithPriority<T>(hook: () => Promise<T>): Promise<T> {
+    return this.runInForeground(hook, { hasPriority: true });
   }
 
   /**
@@ -136,9 +129,9 @@ export class LifecycleHookGate {
    * treats the job as if its worker had crashed.
    */
   async runShutdownHook(owner: HookOwner, method: string, call: () => unknown): Promise<void> {
-    const result = this.runWithPriority(async () => {
-      await call();
-    });
+    const hook = async (): Promise<void> => void (await call());
+    // An application that has not started must not act on the database, which may await a restore.
+    const result = this.runInForeground(hook, { hasPriority: this.isOpen });
     const abandon = new AbortController();
     const check = setInterval(() => {
       if (!this.hasStarted && this.backlog.size > 0) abandon.abort();
@@ -190,6 +183,8 @@ export class LifecycleHookGate {
   async admits(signal?: AbortSignal): Promise<boolean> {
     const caller = this.context.getStore();
     if (!(caller instanceof LifecycleHookCall) || !caller.ownsQuery(this.now())) {
+      if (!this.isOpen)
+        return !(caller instanceof LifecycleHookCall) && caller?.hasPriority === true;
       return this.unfinished.size === 0 || caller?.hasPriority === true;
     }
     if (!caller.hasEnded) this.unfinished.add(caller);
@@ -264,6 +259,20 @@ export class LifecycleHookGate {
 
   private get hasStarted(): boolean {
     return this.isOpen && this.unfinished.size === 0;
+  }
+
+  private async runInForeground<T>(
+    hook: () => Promise<T>,
+    { hasPriority }: Pick<ForegroundContext, 'hasPriority'>,
+  ): Promise<T> {
+    const caller = { hasPriority, hasEnded: false };
+    try {
+      return await this.context.run(caller, hook);
+    } finally {
+      // Work that the hook left running loses its priority.
+      caller.hasPriority = false;
+      caller.hasEnded = true;
+    }
   }
 
   private async isBackground(

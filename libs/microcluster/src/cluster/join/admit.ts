@@ -158,12 +158,16 @@ export async function admitMember(
     .map(([name, pair]): [string, WireKeyPair] => [name, wireOf(pair)]);
   const names = dnsNamesOf(joiner.certificate);
   await failpoints.reach('admission:checked');
-  const admission = async ({ members, tokens, removals, schemaState }: Tables) => {
+  const admission = async ({ members, tokens, removals, rebuild, schemaState }: Tables) => {
     await removals.forget(joiner.name);
     const token = await tokens.reserve(joiner.secret, joiner.certificate, currentDate());
     requireTokenName(token, joiner.name, names);
     const rows = await members.list();
     requireDistinctName(joiner.name, rows);
+    if (joiner.can_await_restore !== true && (await rebuild.isPending())) {
+      const reason = `The cluster awaits a restore, and the release of "${joiner.name}" would start the application on the empty database; upgrade that machine, or join it after the restore`;
+      throw new MicroclusterError('CONFLICT', { reason });
+    }
     if (
       release.compatibility === undefined ||
       !canJoinOnline(joiner.name, release, await schemaState())

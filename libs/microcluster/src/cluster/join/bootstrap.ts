@@ -17,18 +17,24 @@ import {
 /**
  * Bootstraps the cluster. Resolves when the database is open and the `postBootstrap` hook has run.
  *
+ * @param options.awaitsRestore whether the new cluster holds back the application until a backup is restored
  * @throws the error of the failed step, after everything has been rolled back
  */
 export async function bootstrapCluster(
   deps: InitializationDeps,
   request: InitializationRequest,
+  { awaitsRestore = false } = {},
 ): Promise<void> {
   await initializeMember(deps, 'bootstrap', request, (initialization) =>
-    bootstrapSteps(deps, initialization),
+    bootstrapSteps(deps, initialization, awaitsRestore),
   );
 }
 
-function bootstrapSteps(deps: InitializationDeps, initialization: Initialization): readonly Step[] {
+function bootstrapSteps(
+  deps: InitializationDeps,
+  initialization: Initialization,
+  awaitsRestore: boolean,
+): readonly Step[] {
   const { daemon, state, identity, trust, runtime, upgrades, coreTables, hooks } = deps;
   const { name, address, config, signal } = initialization;
   return [
@@ -64,16 +70,17 @@ function bootstrapSteps(deps: InitializationDeps, initialization: Initialization
     {
       done: 'bootstrap:row-written',
       run: () =>
-        coreTables.writeEarly(({ members }) =>
-          members.insertPending({
+        coreTables.writeEarly(async ({ members, rebuild }) => {
+          if (awaitsRestore) await rebuild.begin();
+          await members.insertPending({
             name,
             address,
             certificate: identity.server.certificate,
             schemaInternal: upgrades.versions.internal,
             schemaExternal: upgrades.versions.external,
             extensions: upgrades.extensions,
-          }),
-        ),
+          });
+        }),
     },
     {
       done: 'bootstrap:hook-run',

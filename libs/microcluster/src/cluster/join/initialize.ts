@@ -21,6 +21,7 @@ import type { ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
 import type { CoreTables } from '../records/core-tables.js';
+import type { Rebuild } from '../records/rebuild.js';
 import type { UpgradeCoordinator } from '../upgrade/upgrade-coordinator.js';
 import { runCleanupHook } from './cleanup-hook.js';
 import {
@@ -37,6 +38,7 @@ export interface InitializationDeps extends ForgetDeps {
   readonly upgrades: UpgradeCoordinator;
   readonly coreTables: CoreTables;
   readonly hooks: HookRunner;
+  readonly rebuild: Pick<Rebuild, 'load'>;
   readonly logger: EventLogger;
 }
 
@@ -153,9 +155,10 @@ export function firstSteps(
 
 /** Call it once the database has this release's schema and this member's row, before a hook can write to it. */
 export async function openToHooks(
-  { daemon }: InitializationDeps,
+  { daemon, rebuild }: InitializationDeps,
   { progress }: Initialization,
 ): Promise<void> {
+  await rebuild.load();
   await progress.save({ hasDatabase: true });
   daemon.transition({ type: 'opened-to-hooks' });
 }

@@ -146,6 +146,7 @@ export class JoinRequest {
           extensions: [...upgrades.extensions],
           secret: token.secret,
           host_names: true,
+          can_await_restore: true,
           compatibility: upgrades.compatibility && {
             required_schema: upgrades.compatibility.requiredSchema,
             optional_extensions: [...upgrades.compatibility.optionalExtensions],

@@ -22,6 +22,12 @@ export type MembershipDeps = JoinDeps &
     readonly hookGate: Pick<LifecycleHookGate, 'hooksUsedDatabase' | 'runOutsideHook'>;
   };
 
+/** The action under which the audit log records `control`. */
+export function auditActionOf({ bootstrap, rebuild }: Control): string {
+  if (rebuild === true) return 'cluster.rebuild';
+  return bootstrap ? 'cluster.bootstrap' : 'cluster.join';
+}
+
 /** The endpoints call this service. Removals go through `Removal` instead. */
 export class Membership {
   constructor(private readonly deps: MembershipDeps) {}
@@ -51,12 +57,13 @@ export class Membership {
           'restart the daemon first',
       });
     }
-    if (control.bootstrap && control.join_token !== '') {
+    const bootstrap = control.bootstrap || control.rebuild === true;
+    if (bootstrap && control.join_token !== '') {
       throw new MicroclusterError('FAILED', {
         reason: 'Invalid options - received join token and bootstrap flag',
       });
     }
-    if (!control.bootstrap && control.join_token === '') {
+    if (!bootstrap && control.join_token === '') {
       throw badRequest('Invalid options - expected either a join token or the bootstrap flag');
     }
     const ended = new AbortController();
@@ -74,8 +81,8 @@ export class Membership {
       // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that
       // hook.
       await hookGate.runOutsideHook(async () => {
-        if (control.bootstrap) {
-          await bootstrapCluster(this.deps, request);
+        if (bootstrap) {
+          await bootstrapCluster(this.deps, request, { awaitsRestore: control.rebuild });
         } else {
           await requireReplication(this.deps.args, this.deps.state.databasePath);
           await joinCluster(this.deps, control.join_token, request);

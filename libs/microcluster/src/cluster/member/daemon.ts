@@ -1,9 +1,10 @@
 /** The daemon owns this member's lifecycle, from process start to exit. */
 import { addAbortHandler } from '@microcluster/dqlite/internal/abort-handlers';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
-import { errorMessage } from '../../errors/causes.js';
+import { errorMessage, toError } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../../http/access/listener-names.js';
@@ -65,6 +66,11 @@ export interface DaemonDeps extends StartupRetryDeps {
     'failed' | 'databaseFull' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase'
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
+  readonly rebuild: {
+    readonly awaitsRestore: boolean;
+    /** See `Rebuild.wait()`. */
+    wait(listener: () => void): void;
+  };
   readonly clockWatch: Pick<ClockWatch, 'start'>;
   /** The rollback of a bootstrap or join that the previous process did not finish, if there is one. */
   readonly interrupted: () => Promise<Rollback | undefined>;
@@ -77,6 +83,8 @@ export interface DaemonDeps extends StartupRetryDeps {
 export class Daemon implements DaemonView {
   private readonly retry: StartupRetry;
   private startFinished = false;
+  /** Whether the `start` hook has yet to finish, because the process has started while the cluster awaited a restore. */
+  private isStartHookDue = false;
   private draining: Promise<void> | undefined;
   private stopped: Promise<void> | undefined;
   /** Resolves when the latest rollback has ended. */
@@ -119,10 +127,16 @@ export class Daemon implements DaemonView {
 
   /**
    * Whether startup has finished, including the `start` hook and Nest's lifecycle hooks. It is also true for an
-   * uninitialized daemon, whose lifecycle hooks may be waiting for the database.
+   * uninitialized daemon, whose lifecycle hooks may be waiting for the database, and while the cluster awaits a restore.
    */
   get isReady(): boolean {
-    return this.startFinished && !this.isApplicationStarting;
+    const hasStarted = !this.isApplicationStarting && !this.isStartHookDue;
+    return this.startFinished && (hasStarted || this.awaitsRestore);
+  }
+
+  /** Whether the daemon holds back the application until a backup is restored. */
+  get awaitsRestore(): boolean {
+    return this.deps.rebuild.awaitsRestore;
   }
 
   /** Whether the database is open, but a Nest lifecycle hook or a `databaseOpen` hook has not succeeded yet. */
@@ -192,7 +206,7 @@ export class Daemon implements DaemonView {
    * socket may bootstrap or join immediately, so the socket opens only once the daemon knows whether it is a member.
    */
   async start(): Promise<void> {
-    const { hooks, hookGate } = this.deps;
+    const { hookGate } = this.deps;
     try {
       const rollback = await this.deps.interrupted();
       if (rollback !== undefined) {
@@ -208,11 +222,8 @@ export class Daemon implements DaemonView {
         this.transition({ type: 'uninitialised' });
         await this.openControlSocket();
       }
-      if (!this.isDatabaseFull) {
-        await hooks.run('start', { signal: this.signal }).catch((error: unknown) => {
-          if (!this.retry.schedule(error)) throw error;
-        });
-      }
+      if (this.awaitsRestore) this.isStartHookDue = true;
+      else await this.runStartHook();
       hookGate.failed.throwIfAborted();
       this.startFinished = true;
     } catch (error) {
@@ -224,13 +235,45 @@ export class Daemon implements DaemonView {
 
   /**
    * Gives the open database to the application: resumes its Nest lifecycle hooks and background work, then runs
-   * `databaseOpen`. If a hook fails, the process exits.
+   * `databaseOpen`. If a hook fails, the process exits. If the cluster awaits a restore, this returns at once, and the
+   * application starts when that wait ends.
    */
   async startApplication(): Promise<void> {
-    const { lifecycle, state, clockWatch, hookGate, databaseHooks } = this.deps;
+    const { lifecycle, state, clockWatch, rebuild } = this.deps;
     // Check the state before each step, during which the member can be stopped or removed.
     if (lifecycle.name === 'ready') await state.removalMark.clear();
     if (lifecycle.name === 'ready') await clockWatch.start(this.signal);
+    if (lifecycle.name === 'ready' && this.awaitsRestore) {
+      rebuild.wait(() => void inRootContext(() => this.resumeStart()));
+    } else await this.openToApplication();
+  }
+
+  /** Never rejects. After a reset, only the `start` hook runs. */
+  private async resumeStart(): Promise<void> {
+    try {
+      await this.openToApplication();
+    } catch {
+      // The failure has already requested the exit.
+      return;
+    }
+    if (!this.isStartHookDue || this.isShuttingDown()) return;
+    try {
+      await this.runStartHook();
+      this.isStartHookDue = false;
+    } catch (error) {
+      if (!this.isShuttingDown()) this.failStart(toError(error));
+    }
+  }
+
+  private async runStartHook(): Promise<void> {
+    if (this.isDatabaseFull) return;
+    await this.deps.hooks.run('start', { signal: this.signal }).catch((error: unknown) => {
+      if (!this.retry.schedule(error)) throw error;
+    });
+  }
+
+  private async openToApplication(): Promise<void> {
+    const { lifecycle, hookGate, databaseHooks } = this.deps;
     if (lifecycle.name === 'ready') await hookGate.open();
     if (lifecycle.name !== 'ready' || this.isDatabaseFull) return;
     await databaseHooks.open().catch((error: Error) => {

@@ -10,6 +10,7 @@ import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
+import { RebuildTable } from '../../database/tables/rebuild-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
@@ -138,6 +139,7 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)) {
     credentials: new CredentialsTables(executor),
     users: new UsersTable(executor),
     virtualAddress: new VirtualAddressTable(executor),
+    rebuild: new RebuildTable(executor),
     schemaState: () => readSchemaState(executor),
   };
 }

@@ -24,6 +24,7 @@ import { MemberMove, type MoveDeps } from '../address-change/move-member.js';
 import { NOTICES } from '../address-change/notices.js';
 import { announceAddress, claimAddress } from '../address-change/settle-move.js';
 import type { CoreTables } from '../records/core-tables.js';
+import type { Rebuild } from '../records/rebuild.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { asideName } from '../removal/member-reset.js';
 import type { SelfRepair } from '../repair/self-repair.js';
@@ -41,6 +42,7 @@ import { isAccepted, untilRejected } from './rejection-watch.js';
 export interface RestartDeps extends MoveDeps {
   readonly upgrades: UpgradeCoordinator;
   readonly coreTables: CoreTables;
+  readonly rebuild: Pick<Rebuild, 'load'>;
   readonly evidence: Pick<RecoveryEvidence, 'found' | 'checkAtStart'>;
   readonly repair: Pick<SelfRepair, 'run'>;
   readonly management: { readonly isEnabled: boolean; readonly hasSetup: boolean };
@@ -144,7 +146,13 @@ function databaseSteps(
         ),
     },
     { done: 'restart:row-found', run: () => requireOwnRow(deps, signal) },
-    { done: 'restart:schema-passed', run: () => awaitSchema(deps, signal, waiting) },
+    {
+      done: 'restart:schema-passed',
+      async run() {
+        await awaitSchema(deps, signal, waiting);
+        await deps.rebuild.load();
+      },
+    },
   ];
 }
 

@@ -5,7 +5,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../../cluster/certificates/identity-rotation.js';
 import { timeBefore } from '../../cluster/hooks/hook-timeout.js';
-import { Membership } from '../../cluster/join/membership.js';
+import { auditActionOf, Membership } from '../../cluster/join/membership.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { deadlineOf, TIMEOUT_QUERY } from '../../http/core-router/query-parameters.js';
@@ -36,7 +36,7 @@ export class ControlEndpoints {
   async initialize({ body, query, signal, audit }: CoreRequest): Promise<void> {
     const control = parseValue(controlSchema, body, 'Control');
     audit({
-      action: control.bootstrap ? 'cluster.bootstrap' : 'cluster.join',
+      action: auditActionOf(control),
       target: control.name,
     });
     await this.membership.initialize(control, signal, { deadline: deadlineOf(query) });

@@ -3,6 +3,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { FormationStatus } from '../../cluster/formation/formation-status.js';
 import { HOST_NAMES_PATH } from '../../cluster/join/host-names.js';
 import { Daemon } from '../../cluster/member/daemon.js';
+import { Rebuild } from '../../cluster/records/rebuild.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
@@ -21,6 +22,7 @@ export class ServerEndpoints {
     private readonly identity: MemberIdentity,
     private readonly upgrades: UpgradeCoordinator,
     private readonly formation: FormationStatus,
+    private readonly rebuild: Rebuild,
   ) {}
 
   @CoreRoute('GET', '/core/1.0', {
@@ -49,12 +51,14 @@ export class ServerEndpoints {
     allowedBeforeInit: true,
     doc: { summary: 'Respond with 200 once this member has finished starting' },
   })
-  ready({ context }: CoreRequest): void {
+  async ready({ context }: CoreRequest): Promise<void> {
     const { waiting } = this.formation;
     // Report the wait only on the control socket. Other members use this endpoint to find out whether this one is online.
     if (waiting !== undefined && context.listener === UNIX_LISTENER) {
       throw specificError('CLUSTER_FORMING', waiting, { verbatim: true });
     }
+    // Let `waitready` right after a restore wait for the application.
+    if (context.listener === UNIX_LISTENER) await this.rebuild.refresh();
     if (!this.daemon.isReady) {
       throw new MicroclusterError('NOT_READY', {});
     }

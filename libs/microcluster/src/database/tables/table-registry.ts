@@ -92,6 +92,7 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_verification', 'definition'),
   frameworkTable('core_layout', 'definition'),
   frameworkTable('core_virtual_address', 'definition'),
+  frameworkTable('core_rebuild', 'definition'),
   frameworkTable('core_commits', 'definition'),
   frameworkTable('core_update_turn', 'definition'),
   frameworkTable('core_patches', 'definition'),

@@ -13,6 +13,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
+import { Rebuild } from '../../cluster/records/rebuild.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { randomDelay, SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
 import { peerState, AutoUpdateLock } from '../../cluster/upgrade/auto-update-lock.js';
@@ -81,8 +82,9 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       hooks: HookRunner,
       updates: SchemaAutoUpdate,
       clock: ClusterClock,
+      rebuild: Rebuild,
     },
-    ({ args, identity, peers, runtime, hooks, updates, trust, coreTables, clock }) =>
+    ({ args, identity, peers, runtime, hooks, updates, trust, coreTables, clock, rebuild }) =>
       new HeartbeatService({
         trust,
         coreTables,
@@ -92,7 +94,9 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         leader: (signal) => runtime.opened.leader(signal),
         send: (address, info, signal) => sendHeartbeat(peers, address, info, signal),
         clock,
-        onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
+        onRound: async (roles, signal) => {
+          if (!rebuild.awaitsRestore) await hooks.run('heartbeat', { signal }, roles);
+        },
         onNewerSchema: (newest) => updates.notice(newest),
       }),
   ),

@@ -53,7 +53,7 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
     { args: DAEMON_ARGS, declared: DECLARED_MANAGEMENT, methods: ExtensionMethods },
     ({ args, declared, methods }) =>
       new ApplicationUsers({
-        authenticators: () => methods.of('authenticator').map(({ call }) => call),
+        authenticators: () => methods.callable('authenticator').map(({ call }) => call),
         publicUrl: resolveManagement(args.management, declared).url,
         logger: args.logger,
       }),

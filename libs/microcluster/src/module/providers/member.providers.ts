@@ -19,6 +19,7 @@ import { untilRetry } from '../../cluster/member/startup-retry.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { MemberList } from '../../cluster/records/member-list.js';
+import { Rebuild } from '../../cluster/records/rebuild.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { isInitialized } from '../../cluster/start/is-initialized.js';
 import { RecoveryEvidence } from '../../cluster/start/recovery-evidence.js';
@@ -60,6 +61,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     application: ApplicationDataSource,
     features: Features,
   }),
+  provide(Rebuild, { logger: LOGGER, lifecycle: DaemonState, coreTables: CoreTables }),
   ClusterClock,
   provide(
     ClockWatch,
@@ -110,6 +112,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       management: ManagementServer,
       clockWatch: ClockWatch,
       evidence: RecoveryEvidence,
+      rebuild: Rebuild,
       repair: SelfRepair,
       repairs: RepairHistory,
       virtualAddress: EffectiveVirtualAddress,

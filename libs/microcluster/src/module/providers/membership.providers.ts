@@ -15,6 +15,7 @@ import { TrustPropagation } from '../../cluster/peers/trust-propagation.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ConsistencyCheck } from '../../cluster/records/consistency-check.js';
 import { MembershipQueue } from '../../cluster/records/membership-queue.js';
+import { Rebuild } from '../../cluster/records/rebuild.js';
 import { RecoveryEvidence } from '../../cluster/start/recovery-evidence.js';
 import { RecoveryWatch } from '../../cluster/start/recovery-watch.js';
 import { RemovalWatch } from '../../cluster/start/removal-watch.js';
@@ -66,6 +67,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       hooks: HookRunner,
       hookGate: LifecycleHookGate,
+      rebuild: Rebuild,
       upgrades: UpgradeCoordinator,
       coreTables: CoreTables,
       consistency: ConsistencyCheck,

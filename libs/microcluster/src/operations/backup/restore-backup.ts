@@ -9,6 +9,7 @@ import { schemaObjects } from '../../database/copy/read-contents.js';
 import { withoutSchemaGuard } from '../../database/migrations/apply/schema-guard.js';
 import type { OwnerVersions } from '../../database/migrations/apply/schema-state.js';
 import { SchemaUpdateError } from '../../database/migrations/apply/schema-update-error.js';
+import { RebuildTable } from '../../database/tables/rebuild-table.js';
 import { TABLE_REGISTRY } from '../../database/tables/table-registry.js';
 import {
   dropContents,
@@ -117,6 +118,7 @@ export async function restoreBackup(
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
     await finishRestore();
     await requireIntegrity(connection, options);
+    await new RebuildTable(executor).end();
     await onRead?.();
     return { ...written, header, droppedTables: plan.droppedTables, orphanedRows };
   });

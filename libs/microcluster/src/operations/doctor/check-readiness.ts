@@ -1,4 +1,5 @@
 /** Reports every failing readiness check, unless another finding already states its cause. */
+import { REBUILD_CHECK } from '../../protocol/rebuild.js';
 import { isUp, isWitness, membersOf } from './fact-queries.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -50,6 +51,7 @@ function explains(finding: Finding, member: string, { name, custom }: FailedChec
   if (custom || name === 'formation') {
     return check === name && finding.member === member && severity !== 'info';
   }
+  if (name === REBUILD_CHECK) return check === name;
   const isRelated = [member, ''].includes(finding.member) && CAUSES.get(name)?.includes(check);
   return isRelated === true && severity === 'critical';
 }

@@ -1,5 +1,6 @@
 /** Checks that exactly one member holds the virtual address, and that the others could take it over. */
 import type { OverviewVirtualAddress } from '../../protocol/overview.js';
+import { awaitsRestore } from './check-rebuild.js';
 import { abbreviatedList, byName, isWitness, reportersOf } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -28,7 +29,8 @@ export function checkVirtualAddress(facts: Facts): Finding[] {
     ...unservedAddresses(facts),
     ...missingSettings(facts),
     ...(overrides.length > 0 ? overrides : differentSettings(addresses)),
-    ...addresses.flatMap((address) => wrongHolders(address, isComplete)),
+    // No member may hold the address before the restore.
+    ...(awaitsRestore(facts) ? [] : addresses.flatMap((it) => wrongHolders(it, isComplete))),
   ];
   return findings.map((finding) => ({ check: 'virtual-address', member: '', ...finding }));
 }

@@ -22,6 +22,7 @@ import {
   checkReachability,
 } from './check-reachability.js';
 import { checkReadiness } from './check-readiness.js';
+import { checkRebuild } from './check-rebuild.js';
 import { checkCopies, checkLinks, checkReplication } from './check-replication.js';
 import { checkSettings } from './check-settings.js';
 import { checkSplit, isExplainedBySplit } from './check-split.js';
@@ -60,6 +61,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkInitialized,
   checkFormation,
   checkOpenDatabases,
+  checkRebuild,
   checkVirtualAddress,
   checkVersions,
   checkBackups,

@@ -1,7 +1,9 @@
 /** The liveness, readiness, rollout and leadership checks, as pure functions of the collected facts. */
 import type { NodeStatus, StallReport } from '@microcluster/dqlite';
+import { restoreAwaited } from '../../errors/restore-awaited.js';
 import { sameAddress } from '../../protocol/address.js';
 import { describeLag, type LaggingNode } from '../../protocol/lagging-node.js';
+import { REBUILD_CHECK } from '../../protocol/rebuild.js';
 import type { HealthCheck } from './health-report.js';
 
 /** The result of one probe. */
@@ -27,6 +29,7 @@ export interface ReadyFacts {
   readonly hasStarted: boolean;
   /** Whether a startup hook has failed because the database is full. */
   readonly isDatabaseFull?: boolean | undefined;
+  readonly awaitsRestore?: boolean | undefined;
   /** Why formation is not complete, if it is not. */
   readonly formation?: string | undefined;
   readonly database: { readonly open: boolean; readonly text: string };
@@ -88,6 +91,7 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
   return [
     daemonCheck(facts),
     ...(facts.formation === undefined ? [] : [failed('formation', facts.formation)]),
+    ...(facts.awaitsRestore === true ? [failed(REBUILD_CHECK, restoreAwaited().message)] : []),
     facts.database.open
       ? ok('database', facts.database.text)
       : failed('database', facts.database.text),

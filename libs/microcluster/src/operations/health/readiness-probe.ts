@@ -16,7 +16,7 @@ const SMALL_WRITE_BYTES = 64 * 1024;
 
 export interface HealthDeps {
   readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'> &
-    Partial<Pick<Daemon, 'isDatabaseFull'>>;
+    Partial<Pick<Daemon, 'isDatabaseFull' | 'awaitsRestore'>>;
   readonly runtime: {
     readonly isOpen: boolean;
     readonly opened: Pick<
@@ -89,6 +89,7 @@ export class ReadinessProbe {
         isShuttingDown: daemon.isShuttingDown() || this.deps.isDraining?.() === true,
         hasStarted: daemon.isReady,
         isDatabaseFull: daemon.isDatabaseFull,
+        awaitsRestore: daemon.awaitsRestore,
         formation: this.deps.formation?.waiting,
         database: daemon.databaseStatus(),
         leader,

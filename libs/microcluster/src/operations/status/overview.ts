@@ -3,6 +3,7 @@ import { sameAddress } from '../../protocol/address.js';
 import { describeLag } from '../../protocol/lagging-node.js';
 import type { Overview, OverviewMember, OverviewQuorum } from '../../protocol/overview.js';
 import { isZeroTime } from '../../protocol/time.js';
+import { awaitsRestore } from '../doctor/check-rebuild.js';
 import { virtualAddressesOf } from '../doctor/check-virtual-address.js';
 import { releasesOf } from '../doctor/describe-releases.js';
 import {
@@ -70,6 +71,7 @@ export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
   return {
     time: facts.now.toISOString(),
     initialized: facts.self !== undefined,
+    ...(awaitsRestore(facts) && { awaits_restore: true }),
     leader: leader !== undefined && quorum.has_quorum ? nameAt(facts, leader) : null,
     quorum,
     members,

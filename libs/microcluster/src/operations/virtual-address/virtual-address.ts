@@ -27,7 +27,7 @@ const POLL_MS = 20;
 export interface VirtualAddressDeps {
   readonly args: Pick<ParsedDaemonArgs, 'witness' | 'logger'>;
   readonly effective: Pick<EffectiveVirtualAddress, 'current' | 'ofCluster' | 'changedAt'>;
-  readonly daemon: Pick<Daemon, 'isMember' | 'databaseStatus'>;
+  readonly daemon: Pick<Daemon, 'isMember' | 'databaseStatus' | 'awaitsRestore'>;
   readonly checks: { readinessErrors(): Promise<unknown[]> };
   readonly health: Pick<Health, 'live'>;
   readonly listeners: Pick<ListenerSet, 'publicAddresses' | 'stopServingAt'>;
@@ -61,7 +61,8 @@ export class VirtualAddress {
     if (args.witness) return { status: 'failed' };
     this.checkedAt = performance.now();
     const isLeaving = this.releasing !== undefined || daemon.databaseStatus().isDeclaredLost;
-    if (!isLeaving) return daemon.isMember ? health.live() : { status: 'failed' };
+    if (!isLeaving)
+      return daemon.isMember && !daemon.awaitsRestore ? health.live() : { status: 'failed' };
     this.checksSinceRelease += 1;
     // Close connections first: keepalived removes the address after this failure, and their clients would then hang.
     if (this.checksSinceRelease === FAILURES_TO_ACT && effective.current !== undefined) {
