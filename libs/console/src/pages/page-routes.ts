@@ -2,6 +2,7 @@
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import {
+  ClusterState,
   describeError,
   isMicroclusterError,
   ManagementRoute,
@@ -68,6 +69,7 @@ export class PageRoutes {
 
   constructor(
     private readonly pages: PageRegistry,
+    private readonly cluster: ClusterState,
     @Inject(PAGE_TIMEOUTS) private readonly timeouts: PageTimeouts,
   ) {}
 
@@ -137,6 +139,10 @@ export class PageRoutes {
   private pageOf({ params, requireScope }: ManagementRequest): ApplicationPage {
     const page = this.pages.get(params['page'] ?? '');
     requireScope(page.declaration.scope);
+    if (this.cluster.awaitsRestore) {
+      const reason = 'The cluster awaits a restore: the application has not started';
+      throw new MicroclusterError('UNAVAILABLE', { reason }, { reason: 'RESTORE_AWAITED' });
+    }
     return page;
   }
 

@@ -51,7 +51,10 @@ export function continueAfterReset(name: string, link: string | undefined): void
  */
 export async function runSetup(
   operation: 'bootstrap' | 'administrator' | 'join',
-  fields: Readonly<Record<string, string>>,
+  fields: Readonly<Record<string, unknown>> & {
+    readonly user?: string;
+    readonly password?: string;
+  },
 ): Promise<void> {
   const { user: name, password = '' } = fields;
   isSubmitting.value = true;

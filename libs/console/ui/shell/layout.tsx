@@ -13,6 +13,7 @@ import { ConnectionBanner } from './connection-banner.js';
 import { useNavigation } from './navigation.js';
 import { NoPage } from './no-page.js';
 import { ProblemBanner } from './problem-banner.js';
+import { RebuildBanner } from './rebuild-banner.js';
 import { Sidebar } from './sidebar.js';
 
 export function Layout({ session }: { readonly session: Session }): JSX.Element {
@@ -36,6 +37,7 @@ export function Layout({ session }: { readonly session: Session }): JSX.Element 
         />
         <main ref={main} tabIndex={-1}>
           <ConnectionBanner session={session} isOnOverview={pageKey === 'overview'} />
+          <RebuildBanner />
           {current?.group === 'Application' && <ProblemBanner />}
           <div key={pageKey} class={isDisconnected.value ? 'page stale' : 'page'}>
             <ErrorBoundary>{current?.page ?? (isLoading ? <Loading /> : <NoPage />)}</ErrorBoundary>

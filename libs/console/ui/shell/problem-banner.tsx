@@ -13,6 +13,7 @@ export function ProblemBanner(): JSX.Element | null {
   const overview = useOverview().data;
   // The connection banner reports these two states.
   if (overview === undefined || isDisconnected.value || isDatabaseDown.value) return null;
+  if (overview.awaits_restore === true) return null;
   const { tone, state, outlook } = summarize(overview);
   if (tone !== 'warning' && tone !== 'critical') return null;
   const worst = overview.problems.find(({ severity }) => severity === tone);

@@ -146,6 +146,8 @@ function outageOf(overview: Overview): Statement | undefined {
   const urgent = problems.filter(({ severity }) => severity === 'critical');
   if (!quorum.has_quorum) return critical(`${member} knows of no leader.`);
   if (failed.length > 0) return critical(`The upgrade failed on ${namesOf(failed)}.`);
+  if (overview.awaits_restore === true)
+    return { tone: 'warning', text: 'The application starts after a restore.' };
   // Count an unreachable member as possibly serving, because other members may reach it.
   if (!members.some((it) => isServing(it) || it.status === 'unreachable')) {
     const isRunning = members.some(

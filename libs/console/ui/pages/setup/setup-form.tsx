@@ -11,11 +11,21 @@ import { Notice } from '../../components/notice.js';
 import { href } from '../../shell/router.js';
 
 const LOST = 'The connection to this machine was interrupted. Try again.';
-const CHOICES = { bootstrap: 'Create a cluster', join: 'Join a cluster' };
+const CHOICES = {
+  bootstrap: 'Create a cluster',
+  join: 'Join a cluster',
+  rebuild: 'Rebuild from a backup',
+};
 const BUTTONS = {
   bootstrap: 'Create cluster',
   join: 'Join cluster',
+  rebuild: 'Rebuild cluster',
   administrator: 'Add administrator',
+};
+const NAME_HINTS = {
+  bootstrap: undefined,
+  join: 'It must be the name that you entered in “Add member”.',
+  rebuild: 'Use a name from the lost cluster, because a restore matches members by name.',
 };
 
 export function SetupForm(props: {
@@ -39,7 +49,8 @@ export function SetupForm(props: {
       };
       // The Overview says what to do next, whichever start page the application has.
       location.hash = href('overview');
-      await runSetup(operation, fields);
+      if (operation === 'rebuild') await runSetup('bootstrap', { ...fields, rebuild: true });
+      else await runSetup(operation, fields);
     } catch (failure) {
       // After a conflict, the status shows what the other tab has started.
       if (!(failure instanceof ApiError) || failure.status !== 409) error.value = failure;
@@ -60,7 +71,14 @@ export function SetupForm(props: {
         ) : (
           <>
             <Choice label="Operation" options={CHOICES} selected={choice} />
-            <MemberFields status={status} isJoining={operation === 'join'} />
+            {operation === 'rebuild' && (
+              <p>
+                Choose this on the first machine if all machines of a cluster are lost. The
+                application starts only after you have added the other machines and restored a
+                backup.
+              </p>
+            )}
+            <MemberFields status={status} nameHint={NAME_HINTS[operation]} />
           </>
         )}
         {operation === 'join' ? <TokenField /> : <AdministratorFields />}
@@ -77,7 +95,7 @@ export function SetupForm(props: {
 
 function MemberFields(props: {
   readonly status: SetupStatus;
-  readonly isJoining: boolean;
+  readonly nameHint: string | undefined;
 }): JSX.Element {
   const { name, addresses } = props.status;
   const address = useSignal(
@@ -85,11 +103,7 @@ function MemberFields(props: {
   );
   return (
     <>
-      <Field
-        label="Name of this machine"
-        name="name"
-        hint={props.isJoining ? 'It must be the name that you entered in “Add member”.' : undefined}
-      >
+      <Field label="Name of this machine" name="name" hint={props.nameHint}>
         <TextInput name="name" required defaultValue={name} spellcheck={false} />
       </Field>
       <Field
