@@ -44,6 +44,8 @@ export class LifecycleHookGate {
    * such a query comes from the test itself, which could not bootstrap the member while it waits.
    */
   ownsProcess = false;
+  /** Whether the database may await a restore. Only the callers of {@link runWithPriority} may use it then. */
+  isHeld = (): boolean => false;
   private readonly context = new AsyncLocalStorage<
     LifecycleHookCall | ForegroundContext | undefined
   >();
@@ -130,8 +132,7 @@ export class LifecycleHookGate {
    */
   async runShutdownHook(owner: HookOwner, method: string, call: () => unknown): Promise<void> {
     const hook = async (): Promise<void> => void (await call());
-    // An application that has not started must not act on the database, which may await a restore.
-    const result = this.runInForeground(hook, { hasPriority: this.isOpen });
+    const result = this.runInForeground(hook, { hasPriority: !this.isHeld() });
     const abandon = new AbortController();
     const check = setInterval(() => {
       if (!this.hasStarted && this.backlog.size > 0) abandon.abort();
@@ -183,7 +184,7 @@ export class LifecycleHookGate {
   async admits(signal?: AbortSignal): Promise<boolean> {
     const caller = this.context.getStore();
     if (!(caller instanceof LifecycleHookCall) || !caller.ownsQuery(this.now())) {
-      if (!this.isOpen)
+      if (this.isHeld())
         return !(caller instanceof LifecycleHookCall) && caller?.hasPriority === true;
       return this.unfinished.size === 0 || caller?.hasPriority === true;
     }

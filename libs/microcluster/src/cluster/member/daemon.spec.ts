@@ -33,6 +33,7 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
     runtime: { handOver: done, closeListeners: done, closeDatabase: done },
     hooks,
     clockWatch: { start: done },
+    rebuild: { awaitsRestore: false, wait: never },
     databaseHooks: new DatabaseHooks({ hooks, logger: { error: never }, timeoutMs: 1_000 }),
     hookGate: new LifecycleHookGate({ warn: never }),
     logger: { log: never, warn: never, error: never },

@@ -3,6 +3,7 @@ import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import type { DaemonState } from '../member/daemon-state.js';
 import type { CoreTables } from './core-tables.js';
 
@@ -13,6 +14,7 @@ const READ_TIMEOUT_MS = 5_000;
 export interface RebuildDeps {
   readonly lifecycle: Pick<DaemonState, 'onTransition'>;
   readonly coreTables: Pick<CoreTables, 'read' | 'readEarly' | 'write'>;
+  readonly hookGate: Pick<LifecycleHookGate, 'isHeld'>;
   readonly logger: Pick<EventLogger, 'log'>;
 }
 
@@ -28,6 +30,7 @@ export class Rebuild {
   });
 
   constructor(private readonly deps: RebuildDeps) {
+    deps.hookGate.isHeld = () => this.isPending;
     deps.lifecycle.onTransition(({ name }) => {
       if (name === 'not-initialised') this.endWait('unknown');
       if (name === 'stopping') void this.loop.stop();

@@ -61,7 +61,12 @@ export const MEMBER_PROVIDERS: Provider[] = [
     application: ApplicationDataSource,
     features: Features,
   }),
-  provide(Rebuild, { logger: LOGGER, lifecycle: DaemonState, coreTables: CoreTables }),
+  provide(Rebuild, {
+    logger: LOGGER,
+    lifecycle: DaemonState,
+    coreTables: CoreTables,
+    hookGate: LifecycleHookGate,
+  }),
   ClusterClock,
   provide(
     ClockWatch,
