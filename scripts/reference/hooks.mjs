@@ -103,6 +103,8 @@ ${table(['Hook', 'Situation', 'Database', 'Other members', 'Own routes'], CAPABI
 
 \`state.databaseStatus.open\` is true in a hook that can use all three. In \`preInit\` and in a rollback, \`state.name\` and \`state.address\` are those of the requested member.
 
+While [the cluster awaits a restore](../develop/hooks-and-events.md#while-the-cluster-awaits-a-restore), \`databaseOpen\` and \`start\` wait, \`heartbeat\` does not run, and the other members reject requests for the application.
+
 After a crash or a shutdown, the rollback runs at the next start. The daemon then waits up to \`timeouts.request\` for the database. If the cluster is unreachable, has removed the member in the meantime, or the program was upgraded, \`preRemove\` runs without a database. If the process ends during that hook, the next start runs it again, up to three times in total.
 
 ## Time limits

@@ -57,6 +57,38 @@ it('asks for the code, creates a cluster in one of two tabs, and logs both in', 
   );
 });
 
+it('creates a cluster that awaits a restore, says so on every page, and starts it empty', async ({
+  page,
+}) => {
+  await using machines = await startAppliances(1);
+  const [machine] = machines;
+  const banner = page.getByRole('region', { name: 'Rebuild' });
+  await page.goto(await machine.link());
+  await click(page, 'Rebuild from a backup');
+  await field(page, 'Name of this machine').fill('c1');
+  await enterAdministrator(page);
+  await expectUsable(page);
+
+  await click(page, 'Rebuild cluster');
+
+  await expect(banner).toShow('This cluster awaits a restore');
+  await expectUsable(page);
+  await banner.getByRole('link', { name: 'Restore a backup' }).click();
+  await heading(page, 'Data').waitFor();
+  expect(page.url()).toContain('#/data/backups');
+  await visit(page, 'Records');
+  await expect(page.getByRole('main')).toShow('The cluster awaits a restore: the application');
+
+  await click(page, 'Start empty');
+  await expect(page.getByRole('dialog')).toShow('Start without a backup?');
+  await click(page, 'Start empty');
+
+  await banner.waitFor({ state: 'detached' });
+  const audit = await machine.daemon.control('audit', '--format', 'csv');
+  expect(audit).toContain('cluster.rebuild');
+  expect(audit).toContain('cluster.start-empty');
+});
+
 it('finishes a setup whose daemon was killed before it had added the administrator', async ({
   page,
 }) => {

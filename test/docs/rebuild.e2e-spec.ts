@@ -13,7 +13,7 @@ const COMMANDS = `
   notesctl() { npx microctl --state-dir $name/state "$@"; }
   eventually() { for _ in {1..300}; do eval "$1" && return; sleep 0.2; done; echo "Timed out: $1"; false; }
   systemctl() {
-    if [ $1 != start ]; then kill $(cat $name/pid); wait $(cat $name/pid); fi
+    if [ $1 != start -a -e $name/pid ]; then kill $(cat $name/pid); wait $(cat $name/pid); rm $name/pid; fi
     if [ $1 = stop ]; then return; fi
     env $(grep -v '^#' $name/env) node main.mjs --state-dir $name/state --name $name &
     echo $! > $name/pid
@@ -21,9 +21,7 @@ const COMMANDS = `
   }`;
 
 const ENVIRONMENT = `MICROCLUSTER_FOUNDERS=n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003
-MICROCLUSTER_SECRET_FILE=secret
-MICROCLUSTER_BACKUP_DIRECTORY=$name/backups
-MICROCLUSTER_BACKUP_KEEP=1`;
+MICROCLUSTER_SECRET_FILE=secret`;
 
 const onAll = (commands: string) => `for name in n3 n2 n1; do\n${commands}\ndone`;
 
@@ -33,35 +31,29 @@ it('the application first runs on the restored data', { timeout: 400_000 }, asyn
     join(import.meta.dirname, 'rebuild.fixture.mjs'),
     join(sandbox.directory, 'main.mjs'),
   );
-  const [witness] = await blocksOf(GUIDE, 'ini');
-  const [stop, form, restore, start] = (await blocksOf(GUIDE, 'sh')).map((block) =>
-    block
-      .replaceAll('/var/lib/notes', '$name/state')
-      .replaceAll('/etc/notes/notes.env', '$name/env')
-      .replace('n1:8443', '127.0.0.1:9001'),
+  const [joinOnly] = await blocksOf(GUIDE, 'ini');
+  const [form, restore, reuse] = (await blocksOf(GUIDE, 'sh')).map((block) =>
+    block.replaceAll('/var/lib/notes', '$name/state').replace('n1:8443', '127.0.0.1:9001'),
   );
   const script = `${COMMANDS}
     mkdir volumes; npx microctl secret generate secret
     ${onAll(`mkdir $name; echo "${ENVIRONMENT}" > $name/env; systemctl start`)}
     notesctl waitready
     notesctl sql "INSERT INTO volumes VALUES ('mail'), ('photos')"
-    eventually '[ -e volumes/mail -a -e volumes/photos -a -s token -a -e n1/backups/*.mcb ]'
+    eventually '[ -e volumes/mail -a -e volumes/photos -a -s token ]'
     notesctl backup last.mcb
 
-    ${onAll(stop)}
+    ${onAll('systemctl stop')}
     touch volumes/orphan; rm work.log; mv token lost-token
-    ${onAll(`sed -i '/_BACKUP_/s/^/#/' $name/env
-      printf 'MICROCLUSTER_JOIN_ONLY=1\\n${witness}' >> $name/env
-      systemctl start`)}
+    ${onAll(`printf '${joinOnly}' >> $name/env\n${reuse}`)}
     ${form}
-    ${restore}
+    (notesctl doctor || true) | grep 'awaits a restore'
     [ ! -e work.log -a ! -e token ]
-    ${onAll(`sed -i 's/^#//' $name/env; ${start}`)}
+    ${restore}
+    (notesctl start-empty --yes 2>&1 || true) | grep 'does not await a restore'
 
-    eventually '[ ! -e volumes/orphan ] && grep -q n1 work.log'
-    eventually '[ $(cat token) -gt $(cat lost-token) ]'
-    eventually '[ $(ls n1/backups/*.mcb | wc -l) = 2 ]'
-    grep -q photos $(ls n1/backups/*.mcb | tail -1)`;
+    eventually '[ ! -e volumes/orphan ] && [ $(grep render work.log | sort -u | wc -l) = 3 ]'
+    eventually '[ $(cat token) -gt $(cat lost-token) ]'`;
 
   const { code, output } = await sandbox.run(await sandbox.relocate(script));
 

@@ -31,9 +31,9 @@ const POLL = { timeout: WAIT_MS, interval: 500 };
 
 const [addRecord] = await section('## Use');
 
-/** The first block of a step in the manual's rebuild procedure, for this package. */
-const rebuildStep = async (heading: string) =>
-  (await blocksBelow('docs/operate/rebuild.md', heading))[0].text
+/** A block of the manual's rebuild procedure, for this package. */
+const rebuildStep = async (index: number) =>
+  (await blocksBelow('docs/operate/rebuild.md', '## In a shell'))[index].text
     .replaceAll('notes', 'dns')
     .replaceAll('sudo ', '')
     .replace('n1:8443', `${ipIn(0, 1)}:8443`)
@@ -113,9 +113,9 @@ describe.runIf(canRun)('the DNS example', { timeout: TIMEOUT_MS }, () => {
   }
 
   /** @param variables replace the line that makes n3 a witness, on all machines */
-  async function installMachines(variables?: string): Promise<void> {
+  async function installMachines(variables = ''): Promise<void> {
     for (const host of hosts.all.slice(0, 3)) {
-      const added = variables ?? (host.name === 'n3' ? 'MICROCLUSTER_WITNESS=1' : '');
+      const added = variables + (host.name === 'n3' ? 'MICROCLUSTER_WITNESS=1' : '');
       const machine = await boot(project, host);
       machines.push(machine);
       await install(machine, '1.1.0', added);
@@ -289,15 +289,12 @@ describe.runIf(canRun)('the DNS example', { timeout: TIMEOUT_MS }, () => {
   });
 
   async function rebuildAsInManual(): Promise<void> {
-    await installMachines(await rebuildStep('## 2. Start every machine as a witness'));
-    await machines[0].run(await rebuildStep('## 3. Form the cluster'));
+    await installMachines(await rebuildStep(0));
+    await machines[0].run(await rebuildStep(1));
     await expect
       .poll(async () => (await machines[0].run('dnsctl cluster list')).match(/ONLINE/g), POLL)
       .toHaveLength(3);
-    await machines[0].run(await rebuildStep('## 4. Restore the backup'));
-    const start = await rebuildStep('## 5. Start the application');
-    for (const machine of serving()) await machine.run(start);
-    await machines[2].run(start.slice(start.indexOf('\n')));
+    await machines[0].run(await rebuildStep(2));
   }
 
   /** Restores only after the empty cluster has found the webhook's zones. */
