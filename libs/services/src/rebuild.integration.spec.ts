@@ -92,9 +92,8 @@ async function startMachines(members: number, settings = {}): Promise<TestCluste
     imports: [ClusterChangesModule.forRoot(), ClusterLocksModule.forRoot()],
     providers: [Work],
   });
-  const application = () =>
-    appModule({ ...metadata, controllers: [NameController] }, { ...daemon, ...settings });
-  const cluster = await TestCluster.create(application, { members, form: false });
+  const application = () => appModule({ ...metadata, controllers: [NameController] }, daemon);
+  const cluster = await TestCluster.create(application, { members, form: false, daemon: settings });
   onTestFinished(() => cluster.close());
   return cluster;
 }

@@ -11,6 +11,7 @@ import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
+import { RebuildTable } from '../../database/tables/rebuild-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
@@ -39,6 +40,7 @@ export function tablesOf(session: FixtureSession): Tables {
     credentials: new CredentialsTables(session),
     users: new UsersTable(session),
     virtualAddress: new VirtualAddressTable(session),
+    rebuild: new RebuildTable(session),
     schemaState: () => readSchemaState(session),
   };
 }
