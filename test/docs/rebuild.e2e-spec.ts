@@ -21,7 +21,8 @@ const COMMANDS = `
   }`;
 
 const ENVIRONMENT = `MICROCLUSTER_FOUNDERS=n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003
-MICROCLUSTER_SECRET_FILE=secret`;
+MICROCLUSTER_SECRET_FILE=secret
+MICROCLUSTER_BACKUP_AUTOMATIC=1`;
 
 const onAll = (commands: string) => `for name in n3 n2 n1; do\n${commands}\ndone`;
 
@@ -48,10 +49,13 @@ it('the application first runs on the restored data', { timeout: 400_000 }, asyn
     ${onAll(`printf '${joinOnly}' >> $name/env\n${reuse}`)}
     ${form}
     (notesctl doctor || true) | grep 'awaits a restore'
-    [ ! -e work.log -a ! -e token ]
+    (notesctl backups take 2>&1 || true) | grep 'awaits a restore'
+    [ ! -e work.log -a ! -e token -a ! -e n1/state/automatic-backups ]
     ${restore}
     (notesctl start-empty --yes 2>&1 || true) | grep 'does not await a restore'
 
+    eventually 'ls n1/state/automatic-backups/*.mcb'
+    (! ls n1/state/automatic-backups | grep before-restore)
     eventually '[ ! -e volumes/orphan ] && [ $(grep render work.log | sort -u | wc -l) = 3 ]'
     eventually '[ $(cat token) -gt $(cat lost-token) ]'`;
 

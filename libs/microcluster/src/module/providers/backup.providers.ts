@@ -7,6 +7,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
+import { Rebuild } from '../../cluster/records/rebuild.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { AccessKeySeal } from '../../operations/backup/access-key-seal.js';
 import { BackupCatalog } from '../../operations/backup/backup-catalog.js';
@@ -77,19 +78,29 @@ export const BACKUP_PROVIDERS: Provider[] = [
       upgrades: UpgradeCoordinator,
       destinations: Destinations,
       settings: BackupSettingsStore,
+      rebuild: Rebuild,
+      coreTables: CoreTables,
       events: ClusterEvents,
       clock: ClusterClock,
     },
-    ({ args, daemon, upgrades, destinations, settings, events, clock }) => {
+    ({ args, daemon, upgrades, destinations, settings, rebuild, coreTables, events, clock }) => {
       const backups = new ScheduledBackups({
         destinations,
         settings,
-        isOpen: () => daemon.databaseStatus().open,
+        rebuild,
+        isOpen: () => daemon.databaseStatus().open && !rebuild.isPending,
         now: () => clock.now(),
         publish: (event) => events.publish(event),
         logger: args.logger,
       });
-      upgrades.onBeforeMigration((schema, signal) => backups.beforeMigration(schema, signal));
+      upgrades.onBeforeMigration(async (schema, signal) => {
+        if (!args.backups.automatic) return;
+        // A member that is starting does not know yet whether the cluster awaits a restore.
+        const isEmpty = await coreTables
+          .readEarly((it) => it.rebuild.isPending())
+          .catch(() => false);
+        if (!isEmpty) await backups.beforeMigration(schema, signal);
+      });
       daemon.onTransition(({ name }) => {
         if (name !== 'resetting' && name !== 'not-initialised') return;
         backups.reset();

@@ -45,6 +45,7 @@ function start({ take = intact, ...deps } = {}): void {
   running = new ScheduledBackups({
     destinations: { directory: { ...destination, take: async (write) => write(await take()) } },
     settings: { lastKnown, effective: async () => lastKnown },
+    rebuild: { awaitsRestore: false },
     isOpen: () => true,
     publish: () => undefined,
     logger,

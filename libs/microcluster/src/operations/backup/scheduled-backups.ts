@@ -15,9 +15,11 @@ const FRESH_MS = 60 * 60_000;
 
 export interface ScheduledBackupsDeps extends ScheduleDeps {
   readonly destinations: Pick<Destinations, 'automatic' | 'directory' | 'bucket'>;
+  /** While the cluster awaits a restore, a backup of its empty database could be mistaken for the one to restore. */
+  readonly rebuild: { readonly awaitsRestore: boolean };
 }
 
-/** Neither field is set if automatic backups are off. */
+/** Neither field is set if automatic backups are off, or the cluster awaits a restore. */
 export interface BackupBefore {
   readonly backup?: TakenBackup | undefined;
   readonly failure?: string;
@@ -46,6 +48,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
 
   /** One entry per destination. */
   get status(): BackupStatus[] {
+    if (this.deps.rebuild.awaitsRestore) return [];
     return this.schedules.flatMap(({ status }) => status ?? []);
   }
 
@@ -73,9 +76,14 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   /**
    * Takes a backup on this member and one in S3.
    *
-   * @throws InvalidValueError if the member has no destination
+   * @throws InvalidValueError if the member has no destination, or the cluster awaits a restore
    */
   async takeNow(signal: AbortSignal): Promise<{ backups: TakenBackup[]; failures: string[] }> {
+    if (this.deps.rebuild.awaitsRestore) {
+      throw new InvalidValueError(
+        'The cluster awaits a restore, so it has no data to back up; restore a backup, or start empty',
+      );
+    }
     await this.deps.settings.effective(signal);
     const backups: TakenBackup[] = [];
     const failures: string[] = [];
@@ -97,7 +105,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   /** Takes an automatic backup before an operation. It reports a failure, which must not block the operation. */
   async takeBefore(reason: 'migration' | 'restore', signal: AbortSignal): Promise<BackupBefore> {
     const { automatic } = this;
-    if (automatic === undefined) return {};
+    if (automatic === undefined || this.deps.rebuild.awaitsRestore) return {};
     try {
       const take = (limited: AbortSignal) => automatic.take(reason, limited);
       return { backup: await withTimeout('The backup', OPERATION_TIMEOUT_MS, signal, take) };
