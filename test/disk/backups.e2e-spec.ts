@@ -42,7 +42,7 @@ describe.runIf(canMount)('the automatic backups', () => {
       expect(bytes).toBeGreaterThan(30 * MIB);
 
       // Less than the reserve of 20 MiB.
-      disk.leave(19 * MIB);
+      disk.leave(19);
 
       await expect.poll(() => backupsOf(member).length, WAIT).toBeLessThan(kept.length);
       expect(await sql(member, INSERT_MIB)).toMatchObject({ status: 200 });

@@ -118,7 +118,7 @@ it('stores the settings for all members, and reveals the access key nowhere', as
     JSON.stringify([await call(c3, 'GET', '/core/control/backups'), await call(c3, 'GET', STORED)]),
     await readFile(backup, 'latin1'),
     gunzipSync(await readFile(support)).toString('latin1'),
-    await c3.control('audit', 'list'),
+    await c3.control('audit'),
     await c3.log(10_000),
   ];
   expect(revealed.join('').match(/PRIVATEID|private-secret/)).toBeNull();

@@ -80,8 +80,9 @@ export async function removeEach(
 ): Promise<Error | undefined> {
   const errors: unknown[] = [];
   for (const name of names) {
-    if (signal.aborted) break;
     await storage.remove(name, signal).catch((error: unknown) => errors.push(error));
+    // The next backup deletes the rest.
+    if (errors.length > 0 && signal.aborted) return undefined;
   }
   if (errors.length === 0) return undefined;
   const count = errors.length === 1 ? 'an expired one' : `${errors.length} expired ones`;
