@@ -130,7 +130,7 @@ export function storageCases(running: () => SeaweedFs): void {
     fault = ({ method }, response) =>
       method === 'PUT' ? respond(response, 403, 'AccessDenied', accessKeyId) : undefined;
     await expect(storageAt('denied').write('a', chunksOf(SMALL), signal)).rejects.toThrow(
-      /^Cannot upload s3:\/\/backups\/denied\/a at http:\S+: the server responded with 403 AccessDenied; check the permissions of the access key$/,
+      /^Cannot upload s3:\/\/backups\/denied\/a at http:\S+: the server responded with 403 AccessDenied; give the access key the permission s3:PutObject$/,
     );
     await expectNothingIn('denied');
   });
@@ -185,6 +185,40 @@ export function storageCases(running: () => SeaweedFs): void {
       `left/${recent}`,
       'left/other',
     ]);
+  });
+
+  it('tests a destination, and leaves nothing in it', async () => {
+    await storageAt('tested').test(signal);
+    await expectNothingIn('tested');
+  });
+
+  it.each([
+    ['GET /backups?', 's3:ListBucket'],
+    ['PUT', 's3:PutObject'],
+    ['GET /backups/', 's3:GetObject'],
+    ['DELETE', 's3:DeleteObject'],
+  ])('fails the test if the server rejects %s', async (rejected, permission) => {
+    fault = ({ method, url }, response) =>
+      `${method} ${url}`.startsWith(rejected) ? respond(response, 403, 'AccessDenied') : undefined;
+    await expect(storageAt(permission.slice(3)).test(signal)).rejects.toThrow(permission);
+  });
+
+  it('fails the test if the listing omits the object', async () => {
+    fault = ({ url }, response) => {
+      if (!url?.includes('list-type')) return undefined;
+      response.end('<ListBucketResult></ListBucketResult>');
+      return 'handled';
+    };
+    await expect(storageAt('unlisted').test(signal)).rejects.toThrow('does not list');
+    await expectNothingIn('unlisted');
+  });
+
+  it.each([
+    ['with the bucket', (endpoint: string) => `${endpoint}/backups`, 'remove the bucket'],
+    ['with TLS', (endpoint: string) => endpoint.replace('http', 'https'), 'with http://'],
+  ])('explains an endpoint %s', async (_, change, advice) => {
+    const storage = storageAt('x', { endpoint: change(server.endpoint) });
+    await expect(storage.test(signal)).rejects.toThrow(advice);
   });
 
   it('explains a wrong secret and a missing object', async () => {

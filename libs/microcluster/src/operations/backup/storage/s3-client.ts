@@ -5,10 +5,17 @@ import { clearTimeout, currentDate, setTimeout, sleep } from '@microcluster/dqli
 import { AwsV4Signer } from 'aws4fetch';
 import { XMLParser } from 'fast-xml-parser';
 import { z } from 'zod';
-import { causesOf, errorMessage } from '../../../errors/causes.js';
+import { causesOf, errorMessage, stringProperty } from '../../../errors/causes.js';
 import { quoted } from '../../../protocol/operator-input/typed-word.js';
 import type { S3Credentials } from '../../../settings/s3-options.js';
 import { s3UrlOf, type S3Location } from '../../../settings/s3-settings.js';
+import {
+  connectionAdvice,
+  rejectionAdvice,
+  withEndpointAdvice,
+  WRONG_PORT,
+  type S3Action,
+} from './s3-advice.js';
 
 /** The size of an uploaded part and of a downloaded range. S3 allows 10,000 parts, which makes 78 GiB. */
 export const PART_BYTES = 8 * 1024 * 1024;
@@ -23,19 +30,9 @@ const TRANSIENT_CODES = new Set([
   'XAmzContentSHA256Mismatch',
 ]);
 
-const WRONG_KEY = 'check the access key and its secret';
-const WRONG_REGION = "set the bucket's region";
-const HINTS = new Map([
-  ['AccessDenied', 'check the permissions of the access key'],
-  ['InvalidAccessKeyId', WRONG_KEY],
-  ['SignatureDoesNotMatch', WRONG_KEY],
-  ['ExpiredToken', 'renew the credentials'],
-  ['NoSuchBucket', 'check the name of the bucket, or create it'],
-  ['NoSuchKey', 'name an existing object, or pass --latest for a prefix'],
-  ['PermanentRedirect', WRONG_REGION],
-  ['AuthorizationHeaderMalformed', WRONG_REGION],
-  ['RequestTimeTooSkewed', "correct this machine's clock"],
-]);
+/** Enough for the message of a proxy's error page. */
+const HEAD_BYTES = 1_024;
+export const NOT_S3 = `the response is not from an S3 server; ${WRONG_PORT}`;
 
 /** Keeps keys and tokens exact. Despite its name, `htmlEntities` is needed for numeric references such as `&#34;`. */
 const parser = new XMLParser({
@@ -50,6 +47,8 @@ const element = z.string().default('');
 const documentSchema = z.object({
   root: z.string(),
   Code: element,
+  Message: element,
+  Region: element,
   UploadId: element,
   IsTruncated: element,
   NextContinuationToken: element,
@@ -59,13 +58,14 @@ const documentSchema = z.object({
 type S3Document = z.infer<typeof documentSchema>;
 
 export interface S3Request {
-  /** What the request does, such as `upload`, for error messages. */
-  readonly action: string;
+  readonly action: S3Action;
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   /** The object. A request without one addresses the bucket. */
   readonly key?: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
+  /** The header `Range`. It is not signed, because proxies may change it. */
+  readonly range?: string;
   readonly body?: Buffer;
 }
 
@@ -119,22 +119,36 @@ export class S3Client {
     const { location } = this;
     const target = s3UrlOf({ ...location, key: key ?? location.key });
     const { origin } = new URL(bucketUrl(location));
-    return new S3Error(`Cannot ${action} ${target} at ${origin}: ${problem}`, status, code);
+    const message = `Cannot ${action} ${target} at ${origin}: ${withEndpointAdvice(location, action, problem)}`;
+    return new S3Error(message, status, code);
   }
 
   private async attempt(request: S3Request, signal: AbortSignal): Promise<S3Response> {
-    const response = await this.exchange(request, await this.location.credentials(), signal);
-    const { status, body } = response;
+    const credentials = await this.location.credentials();
+    const response = await this.exchange(request, credentials, signal);
+    const { status, headers, body } = response;
+    const head = body.toString('utf8', 0, HEAD_BYTES);
     const isSuccess = status >= 200 && status < 300;
+    // A web console responds to any path with its page.
+    if (isSuccess && /^\s*<(?:!doctype )?html/i.test(head)) throw this.failure(request, NOT_S3);
     // Inspect the body of a POST, because completing an upload can fail after the server has sent the status 200.
     if (isSuccess && request.method !== 'POST') return response;
     const xml = parseXml(body);
     if (isSuccess && xml?.root !== 'Error') return response;
-    const code = /^[A-Za-z][A-Za-z0-9.]{0,63}$/.exec(xml?.Code ?? '')?.[0] ?? '';
-    const hint =
-      HINTS.get(code) ?? (code === '' && status < 500 ? 'check the endpoint' : undefined);
-    const problem = `the server responded with ${`${status} ${code}`.trim()}`;
-    throw this.failure(request, hint ? `${problem}; ${hint}` : problem, status, code);
+    const code = repeatable(xml?.Code, /^[A-Za-z][A-Za-z0-9.]{0,63}$/, credentials) ?? '';
+    const message = code === '' ? head : (xml?.Message ?? '');
+    const named =
+      headers.get('x-amz-bucket-region') ?? (xml?.Region || /expecting '(.*?)'/.exec(message)?.[1]);
+    const advice = rejectionAdvice(this.location, {
+      action: request.action,
+      status,
+      code,
+      message,
+      region: repeatable(named, /^[\w-]{1,32}$/, credentials),
+      redirect: headers.get('location'),
+    });
+    const problem = `the server responded with ${`${status} ${code}`.trim()}; ${advice}`;
+    throw this.failure(request, problem, status, code);
   }
 
   private async exchange(
@@ -142,7 +156,7 @@ export class S3Client {
     credentials: S3Credentials,
     signal: AbortSignal,
   ): Promise<S3Response> {
-    const { method, body } = request;
+    const { method, range, body } = request;
     const url = requestUrl(this.location, request);
     const { headers } = await new AwsV4Signer({
       ...credentials,
@@ -154,7 +168,10 @@ export class S3Client {
       method,
       url,
       headers: { ...request.headers, ...checksumHeaders(body) },
+      // Ceph rejects a `Content-Type` that is not signed.
+      allHeaders: true,
     }).sign();
+    if (range !== undefined) headers.set('range', range);
     const { requestTimeoutMs } = this.location;
     const deadline = new AbortController();
     const timer = setTimeout(() => deadline.abort(), requestTimeoutMs);
@@ -171,8 +188,8 @@ export class S3Client {
     } catch (error) {
       signal.throwIfAborted();
       const problem = deadline.signal.aborted
-        ? `no complete response within ${requestTimeoutMs} ms`
-        : networkProblem(error);
+        ? `no complete response within ${requestTimeoutMs} ms; check the endpoint and the network`
+        : networkProblem(this.location, error);
       throw this.failure(request, problem, 0);
     } finally {
       clearTimeout(timer);
@@ -241,11 +258,23 @@ async function bodyOf({ body }: Response): Promise<Buffer> {
 }
 
 /** `fetch` reports every failure as "fetch failed", with the reason as its cause. */
-function networkProblem(error: unknown): string {
+function networkProblem(location: S3Location, error: unknown): string {
   const cause = [...causesOf(error)].at(-1);
   const first: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
-  const problem = quoted(errorMessage(first).trim()).slice(1, -1);
-  return /certificate/.test(problem)
-    ? `${problem}; for a private CA, set NODE_EXTRA_CA_CERTS`
-    : problem;
+  // OpenSSL's `reason` is its message without the source file and the line.
+  const problem = stringProperty(first, 'reason') ?? errorMessage(first);
+  return `${quoted(problem.trim()).slice(1, -1)}; ${connectionAdvice(location, first)}`;
+}
+
+/** A word from the server, if an error may repeat it. A short credential can be part of a word by chance. */
+function repeatable(
+  word: string | undefined,
+  format: RegExp,
+  { accessKeyId, secretAccessKey, sessionToken = '' }: S3Credentials,
+): string | undefined {
+  if (word === undefined || !format.test(word)) return undefined;
+  const hasCredential = [accessKeyId, secretAccessKey, sessionToken].some((credential) =>
+    credential.length < 8 ? word === credential : word.includes(credential),
+  );
+  return hasCredential ? undefined : word;
 }

@@ -1,4 +1,6 @@
 /** Stores backups under a prefix in an S3 bucket. It holds one part in memory, whatever the size of the backup. */
+import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { XMLBuilder } from 'fast-xml-parser';
@@ -11,13 +13,13 @@ import {
   type Bytes,
   type StoredFile,
 } from './backup-storage.js';
-import { parseXml, PART_BYTES, S3Client, S3Error, type S3Request } from './s3-client.js';
+import { NOT_S3, parseXml, PART_BYTES, S3Client, S3Error, type S3Request } from './s3-client.js';
 
 /** The timeout for cleaning up after a failed write. It also delays a shutdown. */
 const CLEANUP_TIMEOUT_MS = 5_000;
 /** Bounds the memory and time of a listing. A page has up to 1,000 objects. */
 const MAX_PAGES = 1_000;
-const NOT_S3 = 'the response is not from an S3 server; check the endpoint';
+const TEST_BYTES = 1_024;
 
 export class S3Storage implements BackupStorage {
   readonly location: string;
@@ -66,13 +68,12 @@ export class S3Storage implements BackupStorage {
   /** Requests one range at a time, so that each has a deadline and a failure repeats only that range. */
   async *read(name: string, signal: AbortSignal): Bytes {
     for (let offset = 0, size = Infinity; offset < size;) {
-      const headers = { range: `bytes=${offset}-${offset + PART_BYTES - 1}` };
-      const request = {
+      const request: S3Request = {
         action: 'download',
         method: 'GET',
         key: this.prefix + name,
-        headers,
-      } as const;
+        range: `bytes=${offset}-${offset + PART_BYTES - 1}`,
+      };
       const response = await this.client.send(request, signal);
       const { body } = response;
       // A server may respond with the whole object if that is smaller than the range.
@@ -110,17 +111,46 @@ export class S3Storage implements BackupStorage {
       .catch(ignore('NoSuchKey'));
   }
 
-  /** Does nothing if the access key may not list uploads. A lifecycle rule of the bucket can then remove them. */
+  /**
+   * Does nothing if the access key may not list uploads. A lifecycle rule of the bucket can then remove them.
+   *
+   * @throws the first failure, after it has tried all uploads
+   */
   async removeAbandoned(signal: AbortSignal): Promise<void> {
     const query = { uploads: '', prefix: this.prefix };
+    // rclone responds with NoSuchUpload if there are no uploads.
     const response = await this.client
       .send({ action: 'list the uploads in', method: 'GET', query }, signal)
-      .catch(ignore('AccessDenied', 'NotImplemented'));
+      .catch(ignore('AccessDenied', 'NotImplemented', 'NoSuchUpload'));
+    const failures: unknown[] = [];
     for (const { Key, UploadId } of (response && parseXml(response.body)?.Upload) ?? []) {
       const name = this.nameOf(Key) ?? '';
       const began = parseScheduledName(name)?.time ?? Infinity;
       if (currentDate().getTime() - began < ABANDONED_AFTER_MS) continue;
-      await this.abortUpload(Key, UploadId, signal);
+      await this.abortUpload(Key, UploadId, signal).catch((error: unknown) => failures.push(error));
+      signal.throwIfAborted();
+    }
+    if (failures.length > 0) throw failures[0];
+  }
+
+  /**
+   * Makes the requests of a scheduled backup with one small object, and deletes that object.
+   *
+   * @throws Error that names the failing step and its cause
+   */
+  async test(signal: AbortSignal): Promise<void> {
+    const name = `connection-test-${randomBytes(8).toString('hex')}`;
+    await this.list(signal);
+    await this.write(name, Readable.from([randomBytes(TEST_BYTES)]), signal);
+    try {
+      if (!(await this.list(signal)).some((file) => file.name === name)) {
+        const problem = 'the server does not list an object that it has stored; check the endpoint';
+        throw this.client.failure({ action: 'list', method: 'GET' }, problem);
+      }
+      await this.remove(name, signal);
+    } catch (error) {
+      await this.remove(name, timeLimit(CLEANUP_TIMEOUT_MS)).catch(() => undefined);
+      throw error;
     }
   }
 
