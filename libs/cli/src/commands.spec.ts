@@ -82,6 +82,11 @@ describe('init', () => {
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('Pass a file name') });
   });
 
+  it('writes no backup to a file that is named like an S3 URL', async () => {
+    const { code, err } = await microctl([], ['backup', 's3://bucket/a.mcb']);
+    expect([code, err]).toEqual([1, expect.stringContaining('Pass a file name')]);
+  });
+
   it.each(['backup', 'support'])('%s overwrites no file without --yes', async (command) => {
     const directory = await mkdtemp(path.join(tmpdir(), 'backup-'));
     onTestFinished(() => rm(directory, { recursive: true }));

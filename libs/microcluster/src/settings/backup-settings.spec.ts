@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
-import { parseBackups } from './backup-settings.js';
+import { backupOptions, parseBackups } from './backup-settings.js';
+import { parseS3Location } from './s3-settings.js';
 
 const RECIPIENT = `age1${'q'.repeat(58)}`;
 const KEYS = { AWS_ACCESS_KEY_ID: 'hidden-id', AWS_SECRET_ACCESS_KEY: 'hidden-secret' };
@@ -78,6 +79,78 @@ describe('the backup settings', () => {
     const parse = (): unknown => parseBackups(undefined, { ...S3, ...KEYS, [name]: value });
     expect(parse).toThrow(message);
     expect(parse).not.toThrow('hidden');
+  });
+
+  describe.each([
+    ['MICROCLUSTER_BACKUP_DIRECTORY', '/srv/hidden', (directory: string) => ({ directory })],
+    ['MICROCLUSTER_BACKUP_S3_URL', 's3://bucket/hidden', (url: string) => ({ s3: { url } })],
+    [
+      'MICROCLUSTER_BACKUP_S3_ENDPOINT',
+      'https://hidden',
+      (endpoint: string) => ({ s3: { endpoint } }),
+    ],
+    [
+      'MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE',
+      '/etc/hidden',
+      (credentialsFile: string) => ({ s3: { credentialsFile } }),
+    ],
+  ])('%s and its option', (variable, valid, optionOf) => {
+    it.each([
+      [`${valid} # nightly`, 'comment'],
+      [`${valid} ; nightly`, 'comment'],
+      [`~/hidden`, 'write it in full'],
+      [`${valid}/~/a`, 'write it in full'],
+      [`${valid}/$HOSTNAME`, 'write it in full'],
+      [`${valid}-\${NAME}/a`, 'write it in full'],
+      [`${valid}/%H`, 'write it in full'],
+      [`${valid}-%i/a`, 'write it in full'],
+      [`"${valid}"`, 'quotes'],
+      [`${valid}/"a b"/c`, 'quotes'],
+    ])('reject %s', (value, message) => {
+      const environment = { ...S3, ...KEYS };
+      for (const parse of [
+        () => parseBackups(undefined, { ...environment, [variable]: value }),
+        () => parseBackups(backupOptions.parse(optionOf(value)), environment),
+      ]) {
+        expect(parse).toThrow(message);
+        expect(parse).not.toThrow('hidden');
+      }
+    });
+  });
+
+  it.each([
+    ['DIRECTORY', 's3://bucket/a', 'MICROCLUSTER_BACKUP_S3_URL'],
+    ['DIRECTORY', 'file:///srv/a', 'use only the path'],
+    ['DIRECTORY', 'smb://id:hidden@nas/a', 'mount it'],
+    ['DIRECTORY', 'nfs://nas/a', 'mount it'],
+    ['DIRECTORY', 'nas:/a', 'mount it'],
+    ['DIRECTORY', 'id@nas:a', 'mount it'],
+    ['DIRECTORY', '//nas/a', 'mount it'],
+    ['DIRECTORY', '\\\\nas\\a', 'mount it'],
+    ['S3_URL', 'https://s3.example.com/bucket', 's3://BUCKET/PREFIX'],
+    ['S3_URL', 's3://bucket/a?region=hidden', 'has a query'],
+    ['S3_ENDPOINT', 's3://bucket', 'https://HOST'],
+    ['S3_CREDENTIALS_FILE', 'file:///etc/a', 'use only the path'],
+  ])('reject the wrong kind of address in %s=%s', (name, value, message) => {
+    const parse = () =>
+      parseBackups(undefined, { ...S3, ...KEYS, [`MICROCLUSTER_BACKUP_${name}`]: value });
+    expect(parse).toThrow(message);
+    expect(parse).not.toThrow('hidden');
+  });
+
+  it.each(['my backups', "bob's", 'c#', '100%', 'a~1', '12:00', 'share$'])(
+    'accept the name %s',
+    (name) => {
+      const options = { directory: `/srv/${name}`, s3: { url: `s3://bucket/${name}` } };
+      expect(parseBackups(backupOptions.parse(options), { ...S3, ...KEYS })).toMatchObject({
+        directory: options.directory,
+        s3: { key: name },
+      });
+    },
+  );
+
+  it('leave a literal prefix readable', () => {
+    expect(parseS3Location('s3://bucket/$NAME # nightly', {}, KEYS).key).toBe('$NAME # nightly');
   });
 
   it('reject S3 without credentials', () => {

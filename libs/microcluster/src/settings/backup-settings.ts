@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { wordFault } from '../protocol/operator-input/typed-word.js';
 import { readSettings, readVariable, schemasOf, type Environment } from './read-settings.js';
-import { parseS3Location, type S3Location } from './s3-settings.js';
+import { parseS3Destination, type S3Location } from './s3-settings.js';
 import { SETTINGS } from './settings-table.js';
 import { isTestProcess } from './test-process.js';
 
@@ -82,7 +82,7 @@ export function parseBackups(
     intervalMs: isGiven('intervalMs') ? settings.intervalMs : undefined,
     keep: isGiven('keep') ? settings.keep : undefined,
     directory: directory === undefined ? undefined : path.resolve(directory),
-    s3: url === undefined ? undefined : parseS3Location(url, options?.s3 ?? {}, environment),
+    s3: url === undefined ? undefined : parseS3Destination(url, options?.s3 ?? {}, environment),
     recipients,
   };
 }

@@ -2,10 +2,12 @@
  * Resolves where an S3 bucket is and which credentials to use, from options and the environment. The daemon and
  * `microctl` share it. Its errors quote no URL and no credential, because a secret may have been pasted into either.
  */
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { decodeText } from '../protocol/operator-input/decode-text.js';
+import { literalFault, localPathFault } from '../protocol/operator-input/destination-fault.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
 import { readSettings, variableIn, type Environment } from './read-settings.js';
 import type { S3Connection, S3Credentials } from './s3-options.js';
@@ -64,6 +66,26 @@ export function parseS3Location(
   };
 }
 
+/**
+ * Like {@link parseS3Location}, for a URL at which backups will be stored. It also rejects a prefix that is probably a
+ * mistake. Reading accepts such a prefix, because earlier releases have stored backups under it.
+ */
+export function parseS3Destination(
+  url: string,
+  options: S3Connection,
+  environment: Environment,
+): S3Location {
+  const queryFault = /\?\w+=/.test(url)
+    ? 'has a query; remove it, and set the endpoint and the region separately'
+    : undefined;
+  rejectFault('The S3 URL', literalFault(url) ?? queryFault);
+  return parseS3Location(url, options, environment);
+}
+
+function rejectFault(setting: string, fault: string | undefined): void {
+  if (fault !== undefined) throw new InvalidValueError(`${setting} ${fault}`);
+}
+
 /** @throws InvalidValueError if `url` is not `s3://BUCKET` or `s3://BUCKET/KEY` */
 export function parseS3Url(url: string): Pick<S3Location, 'bucket' | 'key'> {
   const [, bucket, rest = ''] = S3_URL.exec(url) ?? [];
@@ -78,6 +100,7 @@ export function parseS3Url(url: string): Pick<S3Location, 'bucket' | 'key'> {
 }
 
 function parseEndpoint(text: string): string {
+  rejectFault('The S3 endpoint', literalFault(text));
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const extras = [url?.username, url?.password, url?.search, url?.hash];
   if (url === undefined || !/^https?:$/.test(url.protocol) || extras.some(Boolean)) {
@@ -118,6 +141,7 @@ function credentialSource(
     return { credentialsFile: undefined, credentials: () => Promise.resolve(checked) };
   };
   const inFile = (file: string) => {
+    if (!existsSync(file)) rejectFault('The path of the S3 credentials file', localPathFault(file));
     const credentialsFile = path.resolve(file);
     const profile = variableIn(environment, 'AWS_PROFILE') ?? 'default';
     return { credentialsFile, credentials: () => readCredentials(credentialsFile, profile) };

@@ -2,8 +2,9 @@
 import type { z as Zod } from 'zod';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { Address, DEFAULT_PORT } from '../protocol/address.js';
+import { localPathFault } from '../protocol/operator-input/destination-fault.js';
 import { parseDuration, parseTimeLimit } from '../protocol/operator-input/typed-duration.js';
-import { parseEnvFlag, quoted, wordFault } from '../protocol/operator-input/typed-word.js';
+import { parseEnvFlag, quoted } from '../protocol/operator-input/typed-word.js';
 
 /** The part of Zod that a schema may use. If all of it were passed, a bundle would have to contain all of its locales. */
 export type SchemaBuilders = Pick<
@@ -157,13 +158,25 @@ export const founders = custom((z) =>
 export const MANAGEMENT_ADDRESS_RULE =
   'use ip:port, :port for all interfaces, http://127.0.0.1:port, or off';
 
+/** The directory of the backups. Its errors do not quote the value, because the URL of a share may have a password. */
 export const directory: SettingType<string> = {
-  ...nonEmpty('must name a directory'),
+  schema: (z) =>
+    nonEmpty('must name a directory')
+      .schema(z)
+      .refine((text) => directoryFault(text) === undefined, {
+        error: ({ input }) => directoryFault(String(input)),
+      }),
   read: (text, variable) => {
-    const fault = wordFault(text.trim());
+    const fault = directoryFault(text.trim());
     return fault === undefined ? text.trim() : fail(new InvalidValueError(`${variable} ${fault}`));
   },
 };
+
+function directoryFault(text: string): string | undefined {
+  return /^s3:/i.test(text)
+    ? 'is an S3 URL; set it as backups.s3.url or MICROCLUSTER_BACKUP_S3_URL instead'
+    : localPathFault(text);
+}
 
 export const literalAddress = custom((z) => {
   const error = 'must be a literal IP address and port such as 10.0.0.1:8443';

@@ -31,7 +31,7 @@ function partFault(directory: string): string | undefined {
 }
 
 /** Detects syntax that a shell or systemd should have expanded, and characters that were copied along with the path. */
-function shellFault(text: string): string | undefined {
+export function shellFault(text: string): string | undefined {
   if (/^~|\$[\w{(]/.test(text))
     return 'contains ~ or a variable, which only a shell expands; write it in full';
   if (text.includes('\\')) return 'contains a backslash, which only a shell interprets; remove it';
