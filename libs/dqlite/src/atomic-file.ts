@@ -33,6 +33,15 @@ const SYNC_INTERVAL_BYTES = 16 * 1024 * 1024;
 /** Disk errors. Node does not include the path in these when a write to an open file fails. */
 const DISK_FAILURES = ['ENOSPC', 'EDQUOT', 'EIO', 'EFBIG'];
 
+/** How FAT, CIFS and FUSE file systems reject a change of the mode, or the flush of a directory. */
+const UNSUPPORTED = ['EPERM', 'EACCES', 'EINVAL', 'ENOSYS', 'ENOTSUP'];
+
+/**
+ * The file systems that a write accepts. `any` includes those whose mount options determine the modes, and those that
+ * cannot flush a directory. Never use it for a member's state.
+ */
+export type FileSystems = 'posix' | 'any';
+
 /**
  * Replaces `file` atomically and resolves once the new content is durable. It writes a temporary file, fsyncs it,
  * renames it over `file`, and fsyncs the directory.
@@ -82,8 +91,9 @@ export async function writeStreamToTemporary(
   file: string,
   content: AsyncIterable<Uint8Array>,
   mode: number,
+  fileSystems: FileSystems = 'posix',
 ): Promise<string> {
-  return writeTemporary(file, mode, (handle) => writeAll(handle, content));
+  return writeTemporary(file, mode, (handle) => writeAll(handle, content), fileSystems);
 }
 
 /**
@@ -130,9 +140,22 @@ function deferRejection(work: Promise<void>): Promise<void> {
 }
 
 /** Renames a temporary file over `file`, durably. */
-export async function moveFile(temporary: string, file: string): Promise<void> {
+export async function moveFile(
+  temporary: string,
+  file: string,
+  fileSystems: FileSystems = 'posix',
+): Promise<void> {
   await rename(temporary, file);
-  await syncDirectory(path.dirname(file));
+  await ifSupported(fileSystems, syncDirectory(path.dirname(file)));
+}
+
+async function ifSupported(fileSystems: FileSystems, operation: Promise<void>): Promise<void> {
+  try {
+    await operation;
+  } catch (error) {
+    const isUnsupported = UNSUPPORTED.some((code) => isSystemError(error, code));
+    if (fileSystems === 'posix' || !isUnsupported) throw error;
+  }
 }
 
 async function replaceFile(
@@ -154,13 +177,14 @@ async function writeTemporary(
   file: string,
   mode: number,
   write: (handle: FileHandle) => Promise<void>,
+  fileSystems: FileSystems = 'posix',
 ): Promise<string> {
   const temporary = path.join(path.dirname(file), `.${randomUUID()}.tmp`);
   try {
     const handle = await open(temporary, 'wx', mode);
     try {
       // Set the mode again, because the umask may have cleared some bits.
-      await handle.chmod(mode);
+      await ifSupported(fileSystems, handle.chmod(mode));
       await write(handle);
       await handle.sync();
     } finally {
@@ -215,15 +239,19 @@ export async function syncDirectory(directory: string): Promise<void> {
 }
 
 /** Creates a directory and its parents. An existing directory keeps its mode (protocol.md, "State directory"). */
-export async function createDirectory(directory: string, mode: number): Promise<void> {
+export async function createDirectory(
+  directory: string,
+  mode: number,
+  fileSystems: FileSystems = 'posix',
+): Promise<void> {
   const created = await mkdir(directory, { recursive: true, mode });
   if (created === undefined) return;
   const handle = await open(directory, 'r');
   try {
-    await handle.chmod(mode);
-    await handle.sync();
+    await ifSupported(fileSystems, handle.chmod(mode));
+    await ifSupported(fileSystems, handle.sync());
   } finally {
     await handle.close();
   }
-  await syncDirectory(path.dirname(directory));
+  await ifSupported(fileSystems, syncDirectory(path.dirname(directory)));
 }

@@ -354,6 +354,44 @@ export const PROBLEMS = {
     hint: 'raise fs.file-max',
   },
 
+  // The directory of the scheduled backups. `{create}` is a command that creates it for the daemon's account.
+  BACKUP_DIRECTORY_SANDBOXED: {
+    description: "the service's sandbox makes it read-only",
+    hint: 'run "{create}", add ReadWritePaths={path} under [Service] with "systemctl edit {unit}", and restart the service',
+  },
+  BACKUP_DIRECTORY_IN_HOME: {
+    description: "the service's sandbox protects the home directories",
+    hint: 'choose a directory outside of them. Or run "{create}", add ProtectHome=tmpfs and BindPaths={path} under [Service] with "systemctl edit {unit}", and restart the service',
+  },
+  BACKUP_DIRECTORY_READ_ONLY: {
+    description: 'it is mounted read-only',
+    hint: 'mount it without the option ro, or choose another directory',
+  },
+  BACKUP_DIRECTORY_ACCESS_DENIED: {
+    description: "the daemon's account cannot write to it",
+    hint: 'run "{create}", and check the modes of the directory and its parents. Mount a CIFS share or a FAT drive with the option uid={uid} instead',
+  },
+  BACKUP_DIRECTORY_IS_FILE: {
+    description: 'it or one of its parents is not a directory',
+    hint: 'choose another path',
+  },
+  BACKUP_DIRECTORY_PRIVATE_TMP: {
+    description: 'systemd deletes it whenever the service stops, because of PrivateTmp=',
+    hint: 'choose a directory outside of /tmp and /var/tmp, such as /srv/backups/{name}',
+  },
+  BACKUP_DIRECTORY_ON_TMPFS: {
+    description: 'it is on tmpfs or ramfs, so a reboot deletes the backups',
+    hint: 'choose a directory on a disk, such as /srv/backups/{name}, or set STATE_DIR_ALLOW_TMPFS=1 for the daemon if the data is disposable',
+  },
+  BACKUP_FILE_TOO_LARGE: {
+    description: 'the backup exceeds the limit on the size of a file, which is 4 GiB on FAT32',
+    hint: 'use a file system such as exFAT or ext4',
+  },
+  BACKUP_NAME_INVALID: {
+    description: 'FAT drives and Windows shares reject the characters " * : < > ? \\ | in a name',
+    hint: 'choose a name without them',
+  },
+
   // Files that a command opens. The description replaces the system's message.
   INPUT_MISSING: {
     system: ['command-file', 'ENOENT'],

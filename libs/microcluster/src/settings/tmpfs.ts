@@ -11,10 +11,15 @@ import { isTestProcess } from './test-process.js';
 type Directories = Pick<StateDirectory, 'path' | 'databasePath'>;
 type Args = Pick<ParsedDaemonArgs, 'allowTmpfs'>;
 
-/** The directory that is on tmpfs or ramfs, unless a test or the environment declares the data disposable. */
-export async function findOnTmpfs(state: Directories, args?: Args): Promise<string | undefined> {
+/** Whether a test or the environment declares the data disposable. */
+export function isDisposable(args?: Args): boolean {
   const isAllowed = parseEnvFlag(process.env['STATE_DIR_ALLOW_TMPFS'] ?? '');
-  if (isAllowed || args?.allowTmpfs || isTestProcess()) return undefined;
+  return isAllowed === true || args?.allowTmpfs === true || isTestProcess();
+}
+
+/** The directory that is on tmpfs or ramfs, unless the data is disposable. */
+export async function findOnTmpfs(state: Directories, args?: Args): Promise<string | undefined> {
+  if (isDisposable(args)) return undefined;
   if (await isInMemory(state.path)) return state.path;
   return (await isInMemory(state.databasePath)) ? state.databasePath : undefined;
 }

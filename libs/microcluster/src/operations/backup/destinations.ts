@@ -9,6 +9,7 @@ import type { ParsedBackups } from '../../settings/backup-settings.js';
 import { s3UrlOf, type S3Location } from '../../settings/s3-settings.js';
 import { backupMarkFile } from '../../state/backup-mark.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
+import { prepareBackupDirectory } from './storage/backup-directory.js';
 import type { BackupStorage } from './storage/backup-storage.js';
 import { DirectoryStorage } from './storage/directory-storage.js';
 import { estimateBackup, takeBackup, type BackupSource } from './take-backup.js';
@@ -64,7 +65,9 @@ export class Destinations {
     this.directory =
       directory === undefined
         ? undefined
-        : this.local('directory', directory, () => createDirectory(directory, 0o700));
+        : this.local('directory', directory, () =>
+            prepareBackupDirectory(directory, deps.state.path),
+          );
   }
 
   /** All members share the backups in a bucket, under a prefix that has the cluster's ID. */

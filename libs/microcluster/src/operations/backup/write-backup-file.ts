@@ -1,9 +1,12 @@
-/** Writes a backup file atomically, with mode 0600, and only if it passes verification. */
+/** Writes a backup file atomically, with mode 0600 if the file system has modes, and only if it passes verification. */
 import { realpath, rm, stat } from 'node:fs/promises';
+import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { moveFile, writeStreamToTemporary } from '@microcluster/dqlite/internal/atomic-file';
-import { errorMessage } from '../../errors/causes.js';
+import { errorMessage, stringProperty } from '../../errors/causes.js';
+import { explain } from '../../errors/hints.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { PROBLEMS } from '../../errors/problems.js';
 import type { BackupHeader } from './backup-format.js';
 import { isBackup, verifyBackup } from './verify-backup.js';
 
@@ -26,22 +29,31 @@ export async function writeBackupFile(
     await requireReplaceable(file);
     // Write to a link's target, so that the link keeps pointing to the newest backup on the intended disk.
     target = await realpath(file).catch(() => file);
-    temporary = await writeStreamToTemporary(target, bytes, 0o600);
+    temporary = await writeStreamToTemporary(target, bytes, 0o600, 'any');
   } catch (cause) {
     bytes.destroy();
-    const detail = errorMessage(cause);
-    const reason = `The backup ${file} cannot be written: ${detail}`;
-    throw new MicroclusterError('FAILED', { reason }, { cause });
+    throw cannotWrite(file, cause);
   }
   try {
     const header = await verifyBackup(temporary, 'The file that was just written', signal);
     signal?.throwIfAborted();
-    await moveFile(temporary, target);
+    await moveFile(temporary, target, 'any').catch((cause: unknown) => {
+      throw cannotWrite(file, cause);
+    });
     return header;
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;
   }
+}
+
+function cannotWrite(file: string, cause: unknown): MicroclusterError {
+  // The drivers report an invalid name with different codes.
+  const hasInvalidName =
+    stringProperty(cause, 'syscall') === 'rename' && /["*:<>?\\|]/.test(path.basename(file));
+  const advice = hasInvalidName ? `; ${explain(PROBLEMS.BACKUP_NAME_INVALID)}` : '';
+  const reason = `The backup ${file} cannot be written: ${errorMessage(cause)}${advice}`;
+  return new MicroclusterError('FAILED', { reason }, { cause });
 }
 
 /** The final rename would replace anything at the path, even a device such as `/dev/null`. */

@@ -10,6 +10,7 @@ import {
 } from '@microcluster/dqlite/internal/atomic-file';
 import { parseScheduledName } from '../decide-schedule.js';
 import { writeBackupFile } from '../write-backup-file.js';
+import { withDirectoryAdvice } from './backup-directory.js';
 import {
   ABANDONED_AFTER_MS,
   WrittenBytes,
@@ -37,7 +38,19 @@ export class DirectoryStorage implements BackupStorage {
     return createReadStream(this.pathOf(name), { highWaterMark: CHUNK_BYTES, signal });
   }
 
-  async write(name: string, bytes: Bytes, signal: AbortSignal): Promise<void> {
+  write(name: string, bytes: Bytes, signal: AbortSignal): Promise<void> {
+    return withDirectoryAdvice(this.location, this.writeVerified(name, bytes, signal));
+  }
+
+  remove(name: string): Promise<void> {
+    return withDirectoryAdvice(this.location, rm(this.pathOf(name), { force: true }));
+  }
+
+  removeAbandoned(): Promise<void> {
+    return removeTemporaryFiles(this.location, ABANDONED_AFTER_MS);
+  }
+
+  private async writeVerified(name: string, bytes: Bytes, signal: AbortSignal): Promise<void> {
     const file = this.pathOf(name);
     if (parseScheduledName(name)?.isEncrypted !== true) {
       await writeBackupFile(file, Readable.from(bytes, { objectMode: false }), signal);
@@ -45,21 +58,13 @@ export class DirectoryStorage implements BackupStorage {
     }
     // Members cannot decrypt the file, so they compare its checksum instead of parsing it.
     const written = new WrittenBytes();
-    const temporary = await writeStreamToTemporary(file, written.record(bytes), 0o600);
+    const temporary = await writeStreamToTemporary(file, written.record(bytes), 0o600, 'any');
     try {
       await written.verify(this.read(path.basename(temporary), signal));
-      await moveFile(temporary, file);
+      await moveFile(temporary, file, 'any');
     } finally {
       await rm(temporary, { force: true });
     }
-  }
-
-  remove(name: string): Promise<void> {
-    return rm(this.pathOf(name), { force: true });
-  }
-
-  removeAbandoned(): Promise<void> {
-    return removeTemporaryFiles(this.location, ABANDONED_AFTER_MS);
   }
 
   private pathOf(name: string): string {
