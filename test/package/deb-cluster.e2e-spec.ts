@@ -131,6 +131,15 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && keepaliv
       await expect(machines[0].run('notesctl console --setup')).rejects.toThrow('no setup page');
     });
 
+    it("stores backups in the guide's directory", async () => {
+      await machines[0].run(`
+        echo MICROCLUSTER_BACKUP_DIRECTORY=/srv/backups/notes >> /etc/notes/notes.env
+        systemctl restart notes`);
+      await eventually('a backup', TIMEOUT_MS / 4, () =>
+        machines[0].run('ls /srv/backups/notes/backup-*.mcb'),
+      );
+    });
+
     it('says that keepalived is missing, and serves without it', async () => {
       const text = enableAddress.text.replace('192.0.2.100', VIRTUAL_ADDRESS);
       for (const machine of machines) await follow(machine, { text });

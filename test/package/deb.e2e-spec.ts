@@ -98,7 +98,7 @@ describe.runIf(hasDpkg)('the Debian package', () => {
       return root.run(`
         (
           set -a; ${setting('Environment')}; . ${setting('EnvironmentFile')}
-          ${setting('ExecStartPre')}
+          ${unit.match(/(?<=^ExecStartPre=\+).*/gm)?.join('\n')}
           exec setpriv --reuid ${setting('User')} --regid ${setting('Group')} --init-groups --no-new-privs ${setting('ExecStart')}
         ) > /tmp/log 2>&1 &
         daemon=$!
@@ -205,7 +205,9 @@ describe.runIf(hasDpkg)('the Debian package', () => {
     });
 
     it('keeps the data and the secret after a purge, and says so', async () => {
-      expect(await root.run(`${DPKG} --purge notes`)).toContain('Keeping /var/lib/notes.');
+      expect(await root.run(`${DPKG} --purge notes; test -d /srv/backups/notes`)).toMatch(
+        /Keeping \/var\/lib\/notes\..*\nKeeping \/srv\/backups\/notes\./,
+      );
       expect(await root.run('ls /etc/notes /var/lib/notes')).toMatch(/:\nsecret\n\n.*^database$/ms);
     });
   });

@@ -108,6 +108,9 @@ The shared secret with which machines form and join the cluster.
 .TP
 .I /var/lib/${name}
 The member's keys and database. Removing or purging the package keeps them.
+.TP
+.I /srv/backups/${name}
+A directory in which the service may store backups. Removing or purging the package keeps it.
 .SH SEE ALSO
 .BR ${name}ctl (1),
 .BR systemctl (1)

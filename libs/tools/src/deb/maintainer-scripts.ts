@@ -160,7 +160,7 @@ else
 fi
 `;
 
-/** The state directory may hold the last copy of the cluster's data, so not even a purge deletes it. */
+/** The state directory and the backups may be the last copy of the cluster's data, so not even a purge deletes them. */
 function postrm(name: string): string {
   return `
 set -f
@@ -168,7 +168,7 @@ if [ "$1" = purge ]; then
   rm -f "$state_file" "$units_file"
   deb-systemd-helper purge "$unit" $other_units >/dev/null || true
   rmdir /var/lib/${name} 2>/dev/null || true
-  for kept in /var/lib/${name} /etc/${name}/secret /etc/${name}/s3-credentials /etc/${name}/setup-code; do
+  for kept in /var/lib/${name} /srv/backups/${name} /etc/${name}/secret /etc/${name}/s3-credentials /etc/${name}/setup-code; do
     [ ! -e "$kept" ] || echo "Keeping $kept. Delete it yourself if you no longer need it."
   done
 fi

@@ -31,6 +31,7 @@ Environment=MICROCLUSTER_SETUP_CODE_FILE=/etc/${name}/setup-code
 Environment=MICROCLUSTER_PACKAGE_DEFAULTS=${Object.values(DEFAULTS).join()}
 EnvironmentFile=-/etc/${name}/${name}.env
 ExecStartPre=+/bin/sh -c 'for file in /etc/${name}/secret /etc/${name}/s3-credentials "$MICROCLUSTER_SECRET_FILE" "$MICROCLUSTER_SETUP_CODE_FILE" "$MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE" "$AWS_SHARED_CREDENTIALS_FILE"; do case "$file" in /etc/${name}/*) [ -f "$file" ] && chown root:${name} "$file" && chmod 0640 "$file";; esac; done || true'
+ExecStartPre=+/bin/sh -c 'umask 022; mkdir -p -m 0700 /srv/backups/${name} && chown --no-dereference --from=root ${serviceUser(name)} /srv/backups/${name} || true'
 ExecStart=/usr/bin/${name}
 Restart=always
 RestartSec=1s
@@ -38,6 +39,7 @@ WatchdogSec=30s
 KillMode=mixed
 StateDirectory=${name}
 StateDirectoryMode=0750
+ReadWritePaths=-/srv/backups/${name}
 LimitNOFILE=65536
 
 CapabilityBoundingSet=
