@@ -188,7 +188,7 @@ export function storageCases(running: () => SeaweedFs): void {
   });
 
   it('tests a destination, and leaves nothing in it', async () => {
-    await storageAt('tested').test(signal);
+    await expect(storageAt('tested').test(signal)).resolves.toBeUndefined();
     await expectNothingIn('tested');
   });
 

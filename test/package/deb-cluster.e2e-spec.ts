@@ -135,9 +135,8 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && keepaliv
       await machines[0].run(`
         echo MICROCLUSTER_BACKUP_DIRECTORY=/srv/backups/notes >> /etc/notes/notes.env
         systemctl restart notes`);
-      await eventually('a backup', TIMEOUT_MS / 4, () =>
-        machines[0].run('ls /srv/backups/notes/backup-*.mcb'),
-      );
+      const list = () => machines[0].run('ls /srv/backups/notes');
+      await expect.poll(list, { timeout: TIMEOUT_MS / 4 }).toMatch(/^backup-.*\.mcb$/m);
     });
 
     it('says that keepalived is missing, and serves without it', async () => {

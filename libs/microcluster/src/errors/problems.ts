@@ -357,7 +357,7 @@ export const PROBLEMS = {
   // The directory of the scheduled backups. `{create}` is a command that creates it for the daemon's account.
   BACKUP_DIRECTORY_SANDBOXED: {
     description: "the service's sandbox makes it read-only",
-    hint: 'run "{create}", add ReadWritePaths={path} under [Service] with "systemctl edit {unit}", and restart the service',
+    hint: 'run "{create}", add ReadWritePaths={path} under [Service] with "systemctl edit {unit}", and restart the service. The user {uid} also needs access to its parents',
   },
   BACKUP_DIRECTORY_IN_HOME: {
     description: "the service's sandbox protects the home directories",

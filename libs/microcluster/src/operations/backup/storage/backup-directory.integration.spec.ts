@@ -32,6 +32,12 @@ describe.runIf(canMount)('a backup directory', () => {
       'disk/a b/c',
       /ReadWritePaths="\S+\/a b\/c"/,
     ],
+    [
+      'has a closed parent in the sandbox',
+      `${SYSTEMD}; chmod 700 disk; ${READ_ONLY}`,
+      'disk/a',
+      /its parents/,
+    ],
     ['is mounted read-only', READ_ONLY, 'disk', /^(?!.*(?:systemctl|dmesg)).*read-only/],
     ['is in a private /tmp', PRIVATE_TMP, 'disk/a', /PrivateTmp/],
     ['is a link to a private /tmp', `${PRIVATE_TMP}; ln -s disk link`, 'link/a', /PrivateTmp/],

@@ -14,8 +14,6 @@ import { isDisposable } from '../../../settings/tmpfs.js';
 
 /** From linux/fcntl.h. It needs no permission on the directory itself. */
 const O_PATH = 0o10_000_000;
-/** The directories to which `ProtectHome=` applies. */
-const HOME = /^\/(?:home|root|run\/user)(?:\/|$)/;
 const PROBLEMS_BY_CODE = new Map<string | undefined, Problem>([
   ['EACCES', PROBLEMS.BACKUP_DIRECTORY_ACCESS_DENIED],
   ['EEXIST', PROBLEMS.BACKUP_DIRECTORY_IS_FILE],
@@ -26,7 +24,7 @@ const PROBLEMS_BY_CODE = new Map<string | undefined, Problem>([
 /**
  * Creates the directory, and checks that the daemon can write to it and that it keeps its files.
  *
- * @param stateDir a directory that is lost in the same way as this one is accepted, because the doctor reports that
+ * @param stateDir `directory` may be lost together with it, because the data itself is then not durable
  * @throws Error that names the cause and the repair
  */
 export async function prepareBackupDirectory(directory: string, stateDir: string): Promise<void> {
@@ -49,7 +47,7 @@ export async function withDirectoryAdvice(directory: string, work: Promise<void>
   } catch (error) {
     const cause = [...causesOf(error)].find((each) => stringProperty(each, 'syscall'));
     if (cause === undefined) throw error;
-    // The mount comes first, because a recursive `mkdir` reports most failures as ENOENT.
+    // The mount comes first, because the kernel may report EACCES before it finds that a mount is read-only.
     const problem =
       (await findReadOnlyMount(directory)) ??
       PROBLEMS_BY_CODE.get(stringProperty(cause, 'code')) ??
@@ -64,20 +62,28 @@ async function findLoss(directory: string): Promise<Problem | undefined> {
   const existing = await nearestExisting(directory);
   const mount = await mountOf(existing);
   if (mount?.root.includes('/systemd-private-')) return PROBLEMS.BACKUP_DIRECTORY_PRIVATE_TMP;
-  // `ProtectHome=` hides the disk behind a read-only tmpfs.
-  const isHidden = mount?.isReadOnly === true && HOME.test(existing);
-  const isLost = !isHidden && !isDisposable() && (await isInMemory(existing));
-  return isLost ? PROBLEMS.BACKUP_DIRECTORY_ON_TMPFS : undefined;
+  if (isDisposable() || !(await isInMemory(existing))) return undefined;
+  // `ProtectHome=` hides the disk behind a tmpfs.
+  return isProtectedHome(existing)
+    ? PROBLEMS.BACKUP_DIRECTORY_IN_HOME
+    : PROBLEMS.BACKUP_DIRECTORY_ON_TMPFS;
 }
 
 async function findReadOnlyMount(directory: string): Promise<Problem | undefined> {
   const existing = await nearestExisting(directory);
   const mount = await mountOf(existing);
   if (mount?.isReadOnly !== true) return undefined;
-  const isService = Boolean(process.env['INVOCATION_ID']);
-  if (isService && HOME.test(existing)) return PROBLEMS.BACKUP_DIRECTORY_IN_HOME;
+  if (isProtectedHome(existing)) return PROBLEMS.BACKUP_DIRECTORY_IN_HOME;
   if (mount.isFileSystemReadOnly) return PROBLEMS.FILE_SYSTEM_READ_ONLY;
-  return isService ? PROBLEMS.BACKUP_DIRECTORY_SANDBOXED : PROBLEMS.BACKUP_DIRECTORY_READ_ONLY;
+  return isService() ? PROBLEMS.BACKUP_DIRECTORY_SANDBOXED : PROBLEMS.BACKUP_DIRECTORY_READ_ONLY;
+}
+
+function isService(): boolean {
+  return Boolean(process.env['INVOCATION_ID']);
+}
+
+function isProtectedHome(directory: string): boolean {
+  return isService() && /^\/(?:home|root)(?:\/|$)/.test(directory);
 }
 
 /** The real path of the directory, or else of its nearest ancestor that the daemon can reach. */

@@ -23,6 +23,10 @@ const WRONG_REGION = "set the bucket's region";
 const NEEDS_TLS = 'begin the endpoint with https://';
 const REMOVE_BUCKET = 'remove the bucket from the endpoint, which names only the server';
 
+const LOCKED = /object ?lock|\bWORM\b|legal hold|retention ?(?:policy|period)|immutab/i;
+const FULL =
+  /quota|Storage(?:Full|Limit)|Insufficient(?:Storage|Capacity)|cap.exceeded|no space left/i;
+
 const ADVICE_BY_CODE = new Map([
   ['InvalidAccessKeyId', WRONG_KEY],
   ['SignatureDoesNotMatch', WRONG_KEY],
@@ -47,17 +51,15 @@ export interface Rejection {
 
 export function rejectionAdvice(location: S3Location, rejection: Rejection): string {
   const { action, status, code, message, region, redirect } = rejection;
-  // Servers share no code for these causes, and several report them as AccessDenied.
-  const text = `${code} ${message}`;
-  if (/object ?lock|\bWORM\b|legal hold|retention ?(?:policy|period)|immutab/i.test(text)) {
+  // Servers share no code for a lock or a quota, and several report them as AccessDenied. Ignore the resource's name.
+  const words = message
+    .split(/\s+/)
+    .filter((word) => !/[:/]./.test(word) && !word.includes(location.bucket));
+  const text = code === '' ? '' : `${code} ${words.join(' ')}`;
+  if (action === 'delete' && LOCKED.test(text)) {
     return "the bucket's object lock protects it, so keep backups for longer than the lock's retention period, or use a bucket without one";
   }
-  if (
-    status === 507 ||
-    /quota|Storage(?:Full|Limit)|Insufficient(?:Storage|Capacity)|cap.exceeded|no space left/i.test(
-      text,
-    )
-  ) {
+  if (status === 507 || (status !== 429 && FULL.test(text))) {
     return 'the bucket is full, so raise the quota, free some space, or keep fewer backups';
   }
   if (/^(?:AccessDenied|Forbidden)$/.test(code)) {

@@ -47,6 +47,8 @@ describe('a failed listing', () => {
     [[400, error('InvalidRegion'), inRegion('hidden text')], "set the bucket's region"],
     [[400, error('InvalidRegion'), inRegion('hidden-id')], "set the bucket's region"],
     [[403, error('AccessDenied'), inRegion('eu-west-1')], 'permission s3:ListBucket'],
+    [[403, error('AccessDenied', 'on arn:aws:s3:::immutable-quota')], 'permission s3:ListBucket'],
+    [[404, '<html>Manage your quota and object locks</html>'], 'web console'],
     [[404, error('NoSuchKey')], 'remove the bucket from the endpoint'],
     [[200, PAGE], 'not that of a web console'],
     [[404, PAGE], 'not that of a web console'],
