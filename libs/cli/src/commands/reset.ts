@@ -14,7 +14,7 @@ export async function resetMember(
   { force = false, yes = false }: YesFlag & { readonly force?: boolean },
 ): Promise<void> {
   const { terminal } = settings;
-  const question = `This deletes the cluster with all its data and users. To keep the data, run "backup" first. Reset ${name}?`;
+  const question = `This deletes the cluster with all its data, users and automatic backups. To keep the data, run "backup" first. Reset ${name}?`;
   await confirm(settings, question, yes, 'delete the cluster and all its data');
   const response = await withProgress(settings, `Resetting ${name}`, (progress) =>
     withHookProgress(settings, progress, () =>

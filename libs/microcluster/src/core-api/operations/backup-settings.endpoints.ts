@@ -115,7 +115,7 @@ export class BackupSettingsEndpoints {
     const { S3Storage } = await import('../../operations/backup/storage/s3-storage.js');
     const storage = new S3Storage(location);
     try {
-      await withTimeout('The test', TEST_TIMEOUT_MS, signal, (limited) => storage.list(limited));
+      await withTimeout('The test', TEST_TIMEOUT_MS, signal, (limited) => storage.test(limited));
     } catch (cause) {
       // The destination is at fault, not the daemon.
       throw new InvalidValueError(errorMessage(cause), { cause });

@@ -6,7 +6,7 @@ import { quoted } from '../../protocol/operator-input/typed-word.js';
 import { parseRecipients } from '../../settings/backup-settings.js';
 import { schemaOf } from '../../settings/read-settings.js';
 import type { S3Connection, S3Credentials } from '../../settings/s3-options.js';
-import { parseS3Location, s3UrlOf, type S3Location } from '../../settings/s3-settings.js';
+import { parseS3Destination, s3UrlOf, type S3Location } from '../../settings/s3-settings.js';
 import { SETTINGS } from '../../settings/settings-table.js';
 
 type StoredS3 = NonNullable<StoredBackupSettings['s3']>;
@@ -19,7 +19,7 @@ const UNREAD: S3Credentials = { accessKeyId: 'unread', secretAccessKey: 'unread'
 export function locationOf(s3: S3Destination, credentials = UNREAD): S3Location {
   const addressingStyle = s3.addressing_style as S3Connection['addressingStyle'];
   const { url, endpoint, region } = s3;
-  return parseS3Location(url, { endpoint, region, addressingStyle, credentials }, {});
+  return parseS3Destination(url, { endpoint, region, addressingStyle, credentials }, {});
 }
 
 /**
