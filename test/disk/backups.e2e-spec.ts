@@ -1,6 +1,8 @@
 /** Backups on the small file system of the database. */
+import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { get } from 'node:http';
+import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import type { Daemon } from '../support/daemon.js';
@@ -22,6 +24,13 @@ function backupsOf({ stateDir }: Daemon): { name: string; size: number }[] {
   }));
 }
 
+/** Waits for the scheduled backup, which would otherwise compete with those of the test. */
+async function formWithBackup(engine: 'dqlite' | 'sqlite') {
+  const formed = await formOnSmallDisks([DISK_MIB], { engine, env: AUTOMATIC });
+  await expect.poll(() => formed[0].member(1).log(), WAIT).toContain('automatic-backup-stored');
+  return formed;
+}
+
 async function mebibytesUntilRejected(member: Daemon): Promise<number> {
   let count = 0;
   while ((await sql(member, INSERT_MIB)).status === 200) count += 1;
@@ -32,7 +41,7 @@ describe.runIf(canMount)('the automatic backups', () => {
   it.each(['dqlite', 'sqlite'] as const)(
     'take at most a fifth of the disk, and yield to another program on %s',
     async (engine) => {
-      const [cluster, [disk]] = await formOnSmallDisks([DISK_MIB], { engine, env: AUTOMATIC });
+      const [cluster, [disk]] = await formWithBackup(engine);
       const member = cluster.member(1);
       await addBallast(member, 9);
       for (let count = 0; count < 6; count += 1) expect((await takeNow(member)).status).toBe(200);
@@ -51,9 +60,30 @@ describe.runIf(canMount)('the automatic backups', () => {
     },
   );
 
+  it('are not deleted for a preview, or for the backup that precedes their own restore', async () => {
+    const [cluster, [disk]] = await formWithBackup('sqlite');
+    const member = cluster.member(1);
+    await addBallast(member, 15);
+    // The database can spare 66 MiB, so the budget holds two backups.
+    disk.leave(99);
+    const [{ location }] = (await takeNow(member)).metadata.backups;
+    await takeNow(member);
+    const query = new URLSearchParams({ location });
+
+    for (const route of ['restore-preview', 'restore']) {
+      expect(await member.request('POST', `/core/control/${route}?${query}`)).toMatchObject({
+        status: 200,
+      });
+    }
+
+    expect(await member.log(10_000)).not.toMatch(
+      new RegExp(`deleted-for-space.*${basename(location)}[^]*backup-restored`),
+    );
+  });
+
   it('do not lower the limit of the database, and are skipped when they no longer fit', async () => {
     const [without] = await formOnSmallDisks([DISK_MIB]);
-    const [cluster] = await formOnSmallDisks([DISK_MIB], { env: AUTOMATIC });
+    const [cluster] = await formWithBackup('dqlite');
     const member = cluster.member(1);
     await addBallast(without.member(1), 9);
     await addBallast(member, 9);
@@ -62,6 +92,7 @@ describe.runIf(canMount)('the automatic backups', () => {
     const limit = await mebibytesUntilRejected(without.member(1));
     expect(await mebibytesUntilRejected(member)).toBeGreaterThanOrEqual(limit - 1);
 
+    await expect.poll(() => backupsOf(member), WAIT).toEqual([]);
     expect((await takeNow(member)).error).toContain('The backup was skipped');
     const doctor = async () => (await member.tryControl('doctor', '--format', 'csv')).out;
     await member.request('PATCH', '/core/control/backups/settings', { keep: 3 });
@@ -86,5 +117,25 @@ describe.runIf(canMount)("a backup directory on the database's disk", () => {
 
     expect(readdirSync(join(member.stateDir, 'backups')).length).toBeGreaterThan(3);
     expect(await sql(member, INSERT_MIB)).toMatchObject({ status: 200 });
+  });
+});
+
+describe.runIf(canMount)('the temporary copy of a download', () => {
+  it('yields before the member rejects a write', async () => {
+    const [cluster, [disk]] = await formOnSmallDisks([DISK_MIB], { engine: 'sqlite' });
+    const member = cluster.member(1);
+    await addBallast(member, 30);
+    const request = get({
+      socketPath: join(member.stateDir, 'control.socket'),
+      path: '/core/control/backup',
+    });
+    const [unread] = await once(request, 'response');
+
+    disk.leave(15);
+
+    await expect.poll(() => disk.freeBytes, WAIT).toBeGreaterThan(40 * MIB);
+    await expect(unread.toArray()).rejects.toThrow('aborted');
+    expect(await sql(member, INSERT_MIB)).toMatchObject({ status: 200 });
+    expect(await member.log(10_000)).not.toContain('disk-space-low');
   });
 });

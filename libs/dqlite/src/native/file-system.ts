@@ -1,6 +1,6 @@
 /** Measures and prepares the file system of a directory. It is a separate entry point, which loads no database engine. */
 import { closeSync, constants, openSync, readdirSync, statfsSync, type StatsFs } from 'node:fs';
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { libc, LINUX } from './libc.js';
 
@@ -10,6 +10,7 @@ export const MIN_FREE_INODES = 32;
 const MIN_FREE_BLOCKS = 256;
 const PAGE_BYTES = 4096;
 const TYPES = {
+  btrfs: 0x91_23_68_3e,
   fuse: 0x65_73_55_46,
   ramfs: 0x85_84_58_f6,
   tmpfs: 0x01_02_19_94,
@@ -61,6 +62,13 @@ function freeInodesOf({ files, ffree, bavail }: StatsFs): number | undefined {
 export async function isInMemory(directory: string): Promise<boolean> {
   const stats = await statfs(directory).catch(() => undefined);
   return stats?.type === TYPES.tmpfs || stats?.type === TYPES.ramfs;
+}
+
+/** Whether a file in one directory may take free space from the other. Subvolumes and datasets are assumed to. */
+export async function sharesSpace(one: string, other: string): Promise<boolean> {
+  if ((await stat(one)).dev === (await stat(other)).dev) return true;
+  const { type } = await statfs(one);
+  return [TYPES.btrfs, TYPES.zfs].includes(type) && type === (await statfs(other)).type;
 }
 
 /** Whether the file system is on another machine. `false` if that is unknown. */

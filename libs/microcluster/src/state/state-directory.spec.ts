@@ -296,6 +296,19 @@ describe('wipe', () => {
     },
   );
 
+  it('deletes the automatic backups, even if it keeps the other state', async () => {
+    const state = await open();
+    await mkdir(path.join(root, 'automatic-backups'));
+    await writeFile(
+      path.join(root, 'automatic-backups/backup-2027-01-01T000000Z-0123abcd.mcb'),
+      '',
+    );
+
+    await state.wipe('removed.20270101T000000');
+
+    expect((await readdir(root, { recursive: true })).join()).not.toContain('backup');
+  });
+
   it('is completed at the next open after a crash', async () => {
     await (await open()).close();
     await populate();

@@ -1,6 +1,6 @@
 /** Wipes a member's state: journals the intent, moves the member's files away, then deletes them. Other files stay. */
 import { randomUUID } from 'node:crypto';
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
@@ -18,6 +18,7 @@ import { moveDatabaseInto } from './database-directory.js';
 import { textFormat } from './state-file.js';
 
 const DATABASE = STATE_LAYOUT.database.name;
+const BACKUPS = STATE_LAYOUT.automaticBackups.name;
 
 /**
  * Holds the name of the directory that receives the state, or `''` if the state is to be deleted. The name is
@@ -85,6 +86,7 @@ async function moveStateOut(root: string, keepAs: string): Promise<void> {
   await mkdir(destination, { mode: 0o700, recursive: true });
   for (const name of await memberFilesIn(root, '')) {
     if (name === DATABASE) await moveDatabaseInto(path.join(root, name), destination);
+    else if (name === BACKUPS) await deleteBackups(path.join(root, name));
     else await moveAcrossMounts(path.join(root, name), path.join(destination, name));
   }
   for (const directory of SHARED_SUBDIRECTORIES) {
@@ -98,6 +100,15 @@ async function moveStateOut(root: string, keepAs: string): Promise<void> {
     if (await isPresent(from)) await syncDirectory(from);
   }
   await syncDirectory(root);
+}
+
+/** They are never kept, because they would no longer expire or yield their space. A mount point or a link stays. */
+async function deleteBackups(directory: string): Promise<void> {
+  for (const name of await readdir(directory).catch(() => [])) {
+    if (/^backup-.+\.mcb$|^\..+\.tmp$/.test(name))
+      await rm(path.join(directory, name), { force: true });
+  }
+  await rmdir(directory).catch(() => undefined);
 }
 
 /** The error codes for a file that is a mount point, is on another file system, or is on a read-only one. */

@@ -118,6 +118,7 @@ export class RestoreEndpoints {
     work: (file: string, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { bodyStream, headers, query, signal } = request;
+    using _pin = this.runtime.opened.backupSpace?.pin(path.basename(query.get('location') ?? ''));
     try {
       const combined = anySignal(signal, this.daemon.drained);
       // A browser states only the length. A version 1 backup is larger than its pages, but never this large.

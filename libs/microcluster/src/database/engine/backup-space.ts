@@ -4,14 +4,15 @@
  * A backup is rejected unless it fits above that space. The automatic backups also have a budget, which shrinks as the
  * database and other programs fill the disk. The oldest are deleted when they exceed it.
  */
-import { readdir, rm, stat } from 'node:fs/promises';
+import { readdir, rm, stat, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
-import { readSpace } from '@microcluster/dqlite/internal/file-system';
+import { readSpace, sharesSpace } from '@microcluster/dqlite/internal/file-system';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { enoughFrom, type DiskSpace } from './decide-space.js';
+import { enoughFrom, reserveOf, type DiskSpace } from './decide-space.js';
+import { bytesOn, yieldingFiles } from './yielding-files.js';
 
 const MIB = 2 ** 20;
 /** A node allocates a whole segment at once. */
@@ -35,9 +36,15 @@ export interface Claim extends Disposable {
   readonly total: number;
 }
 
+interface BackupFile {
+  readonly file: string;
+  readonly size: number;
+}
+
 interface Survey {
-  /** The automatic backups, oldest first. */
-  readonly files: readonly { readonly file: string; readonly size: number }[];
+  /** The automatic backups that are not pinned, oldest first. */
+  readonly files: readonly BackupFile[];
+  /** The bytes of all automatic backups. */
   readonly stored: number;
   /** The free bytes that the database does not need. Negative if it lacks space. */
   readonly usable: number;
@@ -47,9 +54,10 @@ interface Survey {
 export class BackupSpace {
   private readonly automatic: string;
   private readonly claims = new Set<{ readonly bytes: number }>();
-  /** The size of the automatic backups at the last survey. */
-  private stored = 0;
-  private writers = 0;
+  private readonly pins = new Set<{ readonly name: string }>();
+  private readonly copies = new Map<FileHandle, AbortController>();
+  /** The size of the automatic backups on the database's file system, at the last survey. */
+  private competing = 0;
   private neededFree = (): number => 0;
 
   constructor(private readonly deps: BackupSpaceDeps) {
@@ -75,6 +83,26 @@ export class BackupSpace {
     return { total, [Symbol.dispose]: () => void this.claims.delete(claim) };
   }
 
+  /** Keeps the automatic backup with this file name from being deleted for space, because it is being restored. */
+  pin(name: string): Disposable {
+    const pin = { name };
+    this.pins.add(pin);
+    return { [Symbol.dispose]: () => void this.pins.delete(pin) };
+  }
+
+  /** Watches a backup's temporary copy until it is closed. @returns aborts if writes would stop because of it */
+  watchCopy(file: FileHandle): AbortSignal {
+    const controller = new AbortController();
+    this.copies.set(file, controller);
+    return controller.signal;
+  }
+
+  /** The bytes that a backup may take in `directory`. Other file systems have no limit, since some shares report no space. */
+  async usableIn(directory: string): Promise<number> {
+    if (!(await sharesSpace(directory, this.deps.directory))) return Infinity;
+    return this.usableOf(await readSpace(directory));
+  }
+
   /**
    * Runs `write`, which stores a backup of about `estimate` bytes in `directory`. It calls `makeRoom` with the real size
    * once it has a complete temporary copy, so that no older backup is deleted for one that cannot be taken.
@@ -86,88 +114,103 @@ export class BackupSpace {
     estimate: number,
     write: (makeRoom: (bytes: number) => Promise<void>) => Promise<void>,
   ): Promise<void> {
-    const budget = directory === this.automatic ? (await this.survey()).budget : undefined;
-    requireFit(directory, estimate, budget ?? (await this.usableIn(directory)));
+    const isAutomatic = directory === this.automatic;
+    const room = isAutomatic ? roomIn(await this.survey()) : await this.usableIn(directory);
+    requireFit(directory, estimate, room);
     using claims = new DisposableStack();
-    this.writers += 1;
-    try {
-      await write(async (bytes) => {
-        const { total } = claims.use(this.claim(bytes));
-        if (budget === undefined)
-          return requireFit(directory, total, await this.usableIn(directory));
-        requireFit(directory, bytes, budget);
-        const survey = await this.survey();
-        const freed = await this.deleteOldest(survey.files, survey.stored + bytes - budget);
-        return requireFit(directory, total, survey.usable + freed);
-      });
-    } finally {
-      this.writers -= 1;
-      if (budget !== undefined) await this.survey().catch(() => undefined);
-    }
+    await write(async (bytes) => {
+      const { total } = claims.use(this.claim(bytes));
+      if (!isAutomatic) return requireFit(directory, total, await this.usableIn(directory));
+      const survey = await this.survey();
+      const { files, stored, usable, budget } = survey;
+      requireFit(
+        directory,
+        bytes,
+        Math.min(roomIn(survey), usable + sizeOf(files) - (total - bytes)),
+      );
+      await this.deleteOldest(files, Math.max(stored + bytes - budget, total - usable));
+    });
+    if (isAutomatic) await this.survey();
   }
 
   /**
-   * Deletes the automatic backups whose space the database needs. It makes no system call while they fit. Never rejects.
+   * Frees the space that the database needs. It makes no system call while there is enough. Never rejects.
    *
    * @param space of the database's file system
    * @returns the bytes that it has freed there
    */
   async reclaim(space: DiskSpace): Promise<number> {
-    const { stored } = this;
-    if (stored <= budgetOf(space, this.usableOf(space), stored)) return 0;
-    const disk = await readSpace(this.automatic).catch(() => space);
-    return isSameFileSystem(disk, space) ? this.trim() : 0;
+    const { competing, copies, deps } = this;
+    for (const file of copies.keys()) if (file.fd === -1) copies.delete(file);
+    const isOverBudget = competing > budgetOf(space, this.usableOf(space) + competing);
+    let freed = isOverBudget ? await this.trim() : 0;
+    for (const [file, controller] of copies) {
+      if (space.free + freed >= reserveOf(space, deps.minimumFreeBytes)) break;
+      const bytes = await bytesOn(deps.directory, [file]).catch(() => 0);
+      if (bytes === 0) continue;
+      const reason =
+        'The backup was aborted, because the database needs the disk space of its temporary copy; free some, or set TMPDIR to a directory on another disk';
+      controller.abort(new MicroclusterError('FAILED', { reason }));
+      copies.delete(file);
+      freed += bytes;
+    }
+    return freed;
   }
 
   private async trim(): Promise<number> {
     try {
       const { files, stored, usable, budget } = await this.survey();
-      // A backup in progress has already been admitted, and its temporary copy lowers the budget only briefly.
-      const excess = this.writers === 0 ? stored - budget : 0;
       // The newest backup yields only when writes would otherwise stop.
-      const olderBytes = stored - (files.at(-1)?.size ?? 0);
-      return await this.deleteOldest(files, Math.max(Math.min(excess, olderBytes), -usable));
+      const excess = Math.min(stored - budget, sizeOf(files.slice(0, -1)));
+      return await this.deleteOldest(files, Math.max(excess, -usable));
     } catch (error) {
       // Try again after the next backup, instead of at each poll.
-      this.stored = 0;
+      this.competing = 0;
       this.deps.logger.error({ event: 'automatic-backup-not-deleted', error });
       return 0;
     }
   }
 
   /** @returns the freed bytes, which are at least `bytes` unless all files are deleted */
-  private async deleteOldest(files: Survey['files'], bytes: number): Promise<number> {
+  private async deleteOldest(files: readonly BackupFile[], bytes: number): Promise<number> {
     let freed = 0;
     for (const { file, size } of files) {
       if (freed >= bytes) break;
       await rm(file, { force: true });
       freed += size;
-      this.stored -= size;
       this.deps.logger.log({ event: 'automatic-backup-deleted-for-space', file });
     }
     return freed;
   }
 
   private async survey(): Promise<Survey> {
-    const files: Survey['files'][number][] = [];
-    const names = await readdir(this.automatic).catch(() => []);
+    const { automatic } = this;
+    const all: BackupFile[] = [];
+    const names = await readdir(automatic).catch(() => undefined);
+    this.competing = 0;
+    if (names === undefined) return { files: [], stored: 0, usable: 0, budget: 0 };
     // The names begin with the time.
     for (const name of names.filter((it) => BACKUP_NAME.test(it)).toSorted()) {
-      const file = path.join(this.automatic, name);
+      const file = path.join(automatic, name);
       const status = await stat(file).catch(() => undefined);
-      if (status !== undefined) files.push({ file, size: status.size });
+      if (status !== undefined) all.push({ file, size: status.size });
     }
-    const stored = (this.stored = files.reduce((sum, { size }) => sum + size, 0));
-    const disk = await readSpace(this.automatic).catch(() => readSpace(this.deps.directory));
-    const usable = Math.min(await this.usableIn(this.automatic).catch(() => 0), disk.free);
-    return { files, stored, usable, budget: budgetOf(disk, usable, stored) };
-  }
-
-  /** There is no limit on another file system, because some shares report no free space. */
-  private async usableIn(directory: string): Promise<number> {
-    const disk = await readSpace(directory);
-    const isShared = isSameFileSystem(disk, await readSpace(this.deps.directory));
-    return isShared ? this.usableOf(disk) : Infinity;
+    // Count temporary files as spare space, so that a download or a preview costs no backup. Measure them before and
+    // after the free space, because one may grow or vanish in between.
+    const measure = async () =>
+      bytesOn(automatic, [
+        ...(await yieldingFiles(path.dirname(automatic))),
+        ...this.copies.keys(),
+      ]);
+    const before = await measure();
+    const [disk, limit] = [await readSpace(automatic), await this.usableIn(automatic)];
+    const stored = sizeOf(all);
+    const yielding = Math.max(stored, before, await measure());
+    const usable = Math.min(limit, disk.free);
+    if (limit !== Infinity) this.competing = stored;
+    const pinned = new Set(this.pins.values().map(({ name }) => path.join(automatic, name)));
+    const files = all.filter(({ file }) => !pinned.has(file));
+    return { files, stored, usable, budget: budgetOf(disk, usable + yielding) };
   }
 
   private usableOf(disk: DiskSpace): number {
@@ -181,13 +224,17 @@ export function automaticBackupsIn(stateDir: string): string {
   return path.join(stateDir, STATE_LAYOUT.automaticBackups.name);
 }
 
-function budgetOf({ size }: DiskSpace, usable: number, stored: number): number {
-  return Math.max(0, Math.min(size * MAX_DISK_SHARE, (usable + stored) * MAX_SPARE_SHARE));
+function budgetOf({ size }: DiskSpace, spare: number): number {
+  return Math.max(0, Math.min(size * MAX_DISK_SHARE, spare * MAX_SPARE_SHARE));
 }
 
-/** Compares the sizes, because the subvolumes of Btrfs share their space but not their device number. */
-function isSameFileSystem(one: DiskSpace, other: DiskSpace): boolean {
-  return one.size === other.size;
+/** What the budget leaves for a new backup, if it displaces all that are not pinned. */
+function roomIn({ files, stored, budget }: Survey): number {
+  return budget - (stored - sizeOf(files));
+}
+
+function sizeOf(files: readonly BackupFile[]): number {
+  return files.reduce((sum, { size }) => sum + size, 0);
 }
 
 function requireFit(directory: string, bytes: number, available: number): void {

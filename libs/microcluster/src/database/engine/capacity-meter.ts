@@ -1,17 +1,16 @@
 /** Measures a member's capacity: the disk space that its database's files have or could get. */
-import { lstat, readdir, stat, type FileHandle } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { listRaftFiles } from '@microcluster/dqlite/internal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
-import { STATE_LAYOUT } from '../../state/layout.js';
 import { readSpace } from './space-guard.js';
+import { bytesOn, yieldingFiles } from './yielding-files.js';
 
 const INTERVAL_MS = 1_000;
 /** A deleted file counts as free space only after a delay, so the capacity is the largest of several samples. */
 const SAMPLES = 3;
-const BLOCK_BYTES = 512;
 
 /** Measures from its construction until {@link close}. */
 export class CapacityMeter {
@@ -66,33 +65,4 @@ export class CapacityMeter {
       this.samples = [...this.samples, { free, capacity }].slice(-SAMPLES);
     }
   }
-}
-
-/** The temporary files and the automatic backups. They count as capacity, so that they do not lower the limit. */
-async function yieldingFiles(root: string): Promise<string[]> {
-  const { scratch, automaticBackups } = STATE_LAYOUT;
-  const files: string[] = [];
-  for (const folder of await readdir(root)) {
-    if (!scratch.pattern.test(folder) && folder !== automaticBackups.name) continue;
-    const names = await readdir(path.join(root, folder), { recursive: true }).catch(() => []);
-    files.push(...names.map((name) => path.join(root, folder, name)));
-  }
-  return files;
-}
-
-/** What `files` take on the file system of `directory`. */
-async function bytesOn(
-  directory: string,
-  files: readonly (string | FileHandle)[],
-): Promise<number> {
-  const { dev } = await stat(directory);
-  let bytes = 0;
-  // One at a time, so that a hung disk blocks only one thread of the pool.
-  for (const file of files) {
-    const found = await (typeof file === 'string' ? lstat(file) : file.stat()).catch(
-      () => undefined,
-    );
-    if (found?.dev === dev) bytes += found.blocks * BLOCK_BYTES;
-  }
-  return bytes;
 }

@@ -20,6 +20,8 @@ export interface TemporarySpace {
   readonly backupDir?: string | undefined;
   /** The space that must stay free on each file system. */
   readonly minimumFreeBytes: number;
+  /** A stricter limit for a directory, in bytes. */
+  readonly limitIn?: ((directory: string) => Promise<number>) | undefined;
 }
 
 /**
@@ -29,14 +31,15 @@ export interface TemporarySpace {
  * @throws MicroclusterError `FAILED` if none has
  */
 export async function findTemporarySpace(
-  { stateDir, backupDir, minimumFreeBytes }: TemporarySpace,
+  { stateDir, backupDir, minimumFreeBytes, limitIn }: TemporarySpace,
   bytes: number,
   subject = 'The backup',
 ): Promise<string> {
   const directories = new Set([stateDir, backupDir ?? stateDir, tmpdir(), '/dev/shm']);
   let largest = 0;
   for (const directory of directories) {
-    const usable = await usableBytes(directory, minimumFreeBytes).catch(() => 0);
+    const limit = (await limitIn?.(directory).catch(() => 0)) ?? Infinity;
+    const usable = Math.min(limit, await usableBytes(directory, minimumFreeBytes).catch(() => 0));
     if (usable >= bytes) return directory;
     largest = Math.max(largest, usable);
   }

@@ -23,7 +23,7 @@ export class BackupIdTable {
     if (stored !== undefined) return stored;
     const id = randomBytes(8).toString('hex');
     await this.executor.execute('CREATE TABLE IF NOT EXISTS core_backup_id (id TEXT NOT NULL)');
-    await this.executor.execute('INSERT INTO core_backup_id VALUES (?)', [id]);
+    await this.executor.execute('INSERT INTO core_backup_id (id) VALUES (?)', [id]);
     return id;
   }
 }

@@ -1,8 +1,9 @@
-/** The table `core_backup_settings`, whose only row has the backup settings that an administrator has chosen. */
+/** The column `core_backup_id.settings`, which has the backup settings that an administrator has chosen. */
 import { z } from 'zod';
 import { s3DestinationSchema } from '../../protocol/cluster-backups.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { hasTable } from '../sql/has-table.js';
+import { BackupIdTable } from './backup-id-table.js';
 
 /** Loose, so that a change keeps the fields of a later release. */
 const storedSchema = z.looseObject({
@@ -15,26 +16,28 @@ const storedSchema = z.looseObject({
 });
 export type StoredBackupSettings = z.output<typeof storedSchema>;
 
-/** Go members do not use this table, and it is not part of any schema version. It is created with its first row. */
+/**
+ * The column is added at the first change. A new table would be the application's for release 0.6, whose restore would
+ * drop it.
+ */
 export class BackupSettingsTable {
   constructor(private readonly executor: SqlExecutor) {}
 
   async read(): Promise<StoredBackupSettings> {
-    const [row] = (await hasTable(this.executor, 'core_backup_settings'))
-      ? await this.executor.query('SELECT settings FROM core_backup_settings')
-      : [];
-    return storedSchema.parse(row === undefined ? {} : JSON.parse(String(row['settings'])));
+    return storedSchema.parse(JSON.parse(String((await this.row())?.['settings'] ?? '{}')));
   }
 
   /** Call it in a transaction. */
   async write(settings: StoredBackupSettings): Promise<void> {
     const { executor } = this;
-    await executor.execute(
-      'CREATE TABLE IF NOT EXISTS core_backup_settings (settings TEXT NOT NULL)',
-    );
-    await executor.execute('DELETE FROM core_backup_settings');
-    await executor.execute('INSERT INTO core_backup_settings VALUES (?)', [
-      JSON.stringify(settings),
-    ]);
+    await new BackupIdTable(executor).readOrCreate();
+    if ((await this.row())?.['settings'] === undefined)
+      await executor.execute('ALTER TABLE core_backup_id ADD COLUMN settings TEXT');
+    await executor.execute('UPDATE core_backup_id SET settings = ?', [JSON.stringify(settings)]);
+  }
+
+  private async row(): Promise<Record<string, unknown> | undefined> {
+    if (!(await hasTable(this.executor, 'core_backup_id'))) return undefined;
+    return (await this.executor.query('SELECT * FROM core_backup_id'))[0];
   }
 }

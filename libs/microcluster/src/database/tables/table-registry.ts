@@ -87,7 +87,6 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_formation_members', 'definition'),
   frameworkTable('core_audit_log', 'definition'),
   frameworkTable('core_backup_id', 'definition'),
-  frameworkTable('core_backup_settings', 'definition'),
   frameworkTable('core_compaction', 'definition'),
   frameworkTable('core_verification', 'definition'),
   frameworkTable('core_layout', 'definition'),

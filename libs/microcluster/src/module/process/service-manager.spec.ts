@@ -161,7 +161,12 @@ describe('the state of a daemon', () => {
       },
       identity: { name: 'c1', address: '' },
       health: { live: () => ({ status: 'ok', checks: [] }) },
-      args: { timeouts, drainConnectionsTimeout: 0, updateTrialTimeout: 60_000 },
+      args: {
+        timeouts,
+        backups: { automatic: false },
+        drainConnectionsTimeout: 0,
+        updateTrialTimeout: 60_000,
+      },
       servers: { additional: [] },
     });
     await manager.flush();
@@ -194,7 +199,12 @@ describe('the state of a daemon', () => {
         daemon: { onTransition: (listener) => listener({ name: 'stopping' }) },
         identity: { name: 'c1', address: '' },
         health: { live: () => ({ status: 'ok', checks: [] }) },
-        args: { timeouts, drainConnectionsTimeout, updateTrialTimeout: 0 },
+        args: {
+          timeouts,
+          backups: { automatic: false },
+          drainConnectionsTimeout,
+          updateTrialTimeout: 0,
+        },
         servers: { additional: drainTimeouts.map((drainTimeoutMs) => ({ drainTimeoutMs })) },
       });
       await manager.flush();

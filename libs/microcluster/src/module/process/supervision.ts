@@ -4,6 +4,7 @@ import type { FormationStatus } from '../../cluster/formation/formation-status.j
 import type { LifecycleState } from '../../cluster/member/lifecycle.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { DeclaredServer } from '../../http/servers/declared-servers.js';
+import { BACKUP_BEFORE_TIMEOUT_MS } from '../../operations/backup/scheduled-backups.js';
 import type { Health } from '../../operations/health/health.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -21,7 +22,7 @@ export interface Supervised {
   readonly health: Pick<Health, 'live'>;
   readonly args: Pick<
     ParsedDaemonArgs,
-    'timeouts' | 'drainConnectionsTimeout' | 'updateTrialTimeout'
+    'timeouts' | 'backups' | 'drainConnectionsTimeout' | 'updateTrialTimeout'
   >;
   /** The virtual address at the start, if the member has one. */
   readonly virtualAddress?: string | undefined;
@@ -40,7 +41,11 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
         name: identity.name,
         address: identity.address,
         formation: formation?.waiting,
-        startTimeoutMs: args.timeouts.ready + args.updateTrialTimeout + MARGIN_MS,
+        startTimeoutMs:
+          args.timeouts.ready +
+          args.updateTrialTimeout +
+          (args.backups.automatic ? BACKUP_BEFORE_TIMEOUT_MS : 0) +
+          MARGIN_MS,
         stopTimeoutMs: stopTimeout(supervised),
       }),
     );

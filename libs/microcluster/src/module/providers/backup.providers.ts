@@ -89,7 +89,7 @@ export const BACKUP_PROVIDERS: Provider[] = [
         settings,
         rebuild,
         isOpen: () => daemon.databaseStatus().open && !rebuild.isPending,
-        now: () => clock.now(),
+        clock,
         publish: (event) => events.publish(event),
         logger: args.logger,
       });

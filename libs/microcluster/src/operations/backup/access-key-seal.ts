@@ -1,6 +1,6 @@
 /**
- * Encrypts the S3 access key before the cluster stores it, because SQL, dumps and the backups of earlier releases can
- * read every table. The sealing key is a file that the members copy from each other.
+ * Encrypts the S3 access key before the cluster stores it, because SQL and dumps can read every table.
+ * The sealing key is a file that the members copy from each other.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { z } from 'zod';

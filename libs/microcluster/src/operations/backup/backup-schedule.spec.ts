@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { BackupSchedule, TAKEOVER_MS } from './backup-schedule.js';
 import { scheduledName } from './decide-schedule.js';
 import type { BackupStorage } from './storage/backup-storage.js';
@@ -44,6 +45,7 @@ function start(
     {
       settings: { lastKnown, effective: async () => lastKnown },
       isOpen: () => true,
+      clock: new ClusterClock(),
       publish: ({ name }) => void events.push(name),
       logger: { log: ignore, warn: ignore, error: ignore },
     },
@@ -193,4 +195,25 @@ it('takes no automatic backup on a former voter, and deletes its backups as they
   expect([...files.values()]).toEqual(['c1', 'c1']);
   await vi.advanceTimersByTimeAsync(2 * DAY);
   expect(files.size).toBe(0);
+});
+
+it('deletes no automatic backup because the clock has briefly jumped ahead', async () => {
+  files = new Map([[scheduledName(new Date(Date.now() - 2 * DAY), MARK), 'recent']]);
+  leaders = [];
+  start('c1', {}, {}, 'automatic');
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  vi.setSystemTime(Date.now() + 365 * DAY);
+  await vi.advanceTimersByTimeAsync(120 * MINUTE);
+  expect(files.size).toBe(1);
+});
+
+it('keeps its schedule although an operator takes a backup every day', async () => {
+  const schedule = start('c1', {}, { keep: 9 });
+  for (let day = 0; day < 3; day += 1) {
+    await vi.advanceTimersByTimeAsync(0.9 * DAY);
+    void schedule.take('manual', stop.signal);
+  }
+  expect(
+    [...files.keys()].filter((name) => /^backup-2026.*-[\da-f]{6}\.mcb/.test(name)),
+  ).toHaveLength(3);
 });

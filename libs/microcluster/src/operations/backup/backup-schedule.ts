@@ -1,7 +1,8 @@
 /** Takes the backups of one destination when they are due, and reports its failures. */
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
-import { alignedMs, currentDate } from '@microcluster/dqlite/internal/timers';
+import { alignedMs } from '@microcluster/dqlite/internal/timers';
+import type { ClusterClock } from '../../cluster/clock/cluster-clock.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
@@ -44,7 +45,7 @@ export interface ScheduleDeps {
   readonly isOpen: () => boolean;
   readonly publish: (event: FeatureEvent) => void;
   readonly logger: EventLogger;
-  readonly now?: () => Date;
+  readonly clock: Pick<ClusterClock, 'now' | 'isObsolete'>;
 }
 
 /** A backup that was taken outside the schedule. */
@@ -198,10 +199,15 @@ export class BackupSchedule {
     const waitedMs = now - this.dueSince;
     const isResponsible = await destination.isResponsible(signal);
     if (!isResponsible && destination.kind === 'automatic') {
-      const outdated = outdatedBackups(listing.names, now, schedule);
+      const outdated = outdatedBackups(
+        listing.names,
+        (it) => this.deps.clock.isObsolete(it),
+        schedule,
+      );
       const error = await removeEach(listing.storage, outdated, signal);
       if (error !== undefined) throw error;
-      this.succeeded();
+      // No newer backup will end the report of a skipped one.
+      if (now - (this.failure?.until ?? 0) >= settings.intervalMs) this.recovered();
       return Math.min(Math.max(waitedMs, POLL_MS), MAX_ROLE_POLL_MS);
     }
     if (!isResponsible && waitedMs < this.takeoverMs) {
@@ -251,7 +257,7 @@ export class BackupSchedule {
   }
 
   private now(): number {
-    return (this.deps.now?.() ?? currentDate()).getTime();
+    return this.deps.clock.now().getTime();
   }
 
   /** Ends the failure after a round that has stored nothing, unless it must last until a newer backup. */

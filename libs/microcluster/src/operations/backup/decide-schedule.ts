@@ -90,9 +90,13 @@ export function newestTime(
   return times.length === 0 ? undefined : Math.max(...times);
 }
 
-/** Milliseconds until the next backup is due: one interval after the newest, or at the next time of day after it. */
+/**
+ * Milliseconds until the next backup is due: one interval after the last scheduled one, or at the next time of day
+ * after it. Without one, the oldest other backup counts, because on a small disk a new one would displace it.
+ */
 export function dueIn(names: readonly string[], now: number, schedule: Schedule): number {
-  const newest = newestTime(names, now, schedule.mark);
+  const past = inOrder(names, now, schedule.mark).filter(({ time }) => time <= now);
+  const newest = (past.findLast(({ reason }) => reason === 'scheduled') ?? past[0])?.time;
   if (newest === undefined) return 0;
   const { daily, intervalMs } = schedule;
   if (daily === undefined) return Math.max(0, newest + intervalMs - now);
@@ -147,16 +151,18 @@ export function displacedBackups(
     .map(({ name }) => name);
 }
 
-/** The backups to delete where no scheduled ones replace them: those that are older than the schedule would keep. */
+/**
+ * The backups to delete where no scheduled ones replace them: those that are older than the schedule would keep.
+ *
+ * @param isObsolete whether a time has certainly passed
+ */
 export function outdatedBackups(
   names: readonly string[],
-  now: number,
+  isObsolete: (time: number) => boolean,
   { intervalMs, keep, keepHourly = 0, keepDaily = 0, mark }: Schedule,
 ): readonly string[] {
   const ageMs = Math.max(MIN_AGE_MS, keep * intervalMs, keepHourly * HOUR_MS, keepDaily * DAY_MS);
-  return inOrder(names, now, mark)
-    .filter(({ time }) => now - time > ageMs)
-    .map(({ name }) => name);
+  return names.filter((name) => isObsolete((timeOfName(name, mark) ?? Infinity) + ageMs));
 }
 
 type Listed = ScheduledName & { readonly name: string };

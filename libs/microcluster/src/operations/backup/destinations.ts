@@ -83,7 +83,7 @@ export class Destinations {
         return { storage: new S3Storage({ ...s3, key }), mark, isOffSite: true };
       },
       isResponsible: isLeader,
-      take: async (write, signal) => write(await takeBackup(source(), signal)),
+      take: async (write, signal) => write(await takeBackup(inSpareSpace(source()), signal)),
     };
   }
 
@@ -125,4 +125,10 @@ export class Destinations {
       return mark;
     });
   }
+}
+
+/** An upload can take hours, so its temporary copy must also leave room for the database's snapshots. */
+function inSpareSpace(source: BackupSource): BackupSource {
+  const { space } = source;
+  return { ...source, limitIn: space && ((directory) => space.usableIn(directory)) };
 }

@@ -13,6 +13,8 @@ export interface EffectiveBackups extends ScheduleSettings {
   /** Empty if backups are not encrypted. */
   readonly recipients: readonly string[];
   readonly s3?: S3Location | undefined;
+  /** The settings of the automatic backups, if the member's own schedule is meant for a destination of its own. */
+  readonly ofAutomatic?: EffectiveBackups | undefined;
 }
 
 /** @param clusterS3 the destination in `stored` */
@@ -30,6 +32,10 @@ export function effectiveBackups(
     keepDaily: own.keepDaily,
     recipients: own.recipients.length > 0 ? own.recipients : stored.recipients,
     s3: own.s3 ?? clusterS3,
+    ofAutomatic:
+      (own.s3 ?? own.directory) === undefined
+        ? undefined
+        : effectiveBackups({ automatic: true, recipients: [] }, stored),
   };
 }
 

@@ -38,7 +38,7 @@ async function intact(): Promise<Readable> {
   return Readable.from([textBackup(header, [])]);
 }
 
-function start({ take = intact, ...deps } = {}): void {
+function start({ take = intact, now = () => new Date(), ...deps } = {}): void {
   const lastKnown = { intervalMs: 50, keep: 2, recipients: [] };
   const own = { automatic: false, directory };
   const destination = new Destinations({ own, state: { path: root } }).directory;
@@ -46,6 +46,7 @@ function start({ take = intact, ...deps } = {}): void {
     destinations: { directory: { ...destination, take: async (write) => write(await take()) } },
     settings: { lastKnown, effective: async () => lastKnown },
     rebuild: { awaitsRestore: false },
+    clock: { now },
     isOpen: () => true,
     publish: () => undefined,
     logger,

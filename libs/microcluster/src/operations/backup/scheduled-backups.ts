@@ -9,7 +9,7 @@ import type { Destinations } from './destinations.js';
 import { withTimeout } from './with-timeout.js';
 
 /** How long a backup may delay a migration or a restore. */
-const OPERATION_TIMEOUT_MS = 30 * 60_000;
+export const BACKUP_BEFORE_TIMEOUT_MS = 30 * 60_000;
 /** A migration that is retried within this time does not get another backup. */
 const FRESH_MS = 60 * 60_000;
 
@@ -40,7 +40,9 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   constructor(private readonly deps: ScheduledBackupsDeps) {
     const { destinations } = deps;
     const { automatic, directory } = destinations;
-    this.automatic = automatic && new BackupSchedule(() => automatic, deps);
+    this.automatic =
+      automatic &&
+      new BackupSchedule(() => automatic, { ...deps, settings: ofAutomatic(deps.settings) });
     this.directory = directory && new BackupSchedule(() => directory, deps);
     this.bucket = new BackupSchedule(({ s3 }) => s3 && destinations.bucket(s3), deps);
     this.schedules = [this.automatic, this.directory, this.bucket].filter((it) => it !== undefined);
@@ -108,7 +110,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
     if (automatic === undefined || this.deps.rebuild.awaitsRestore) return {};
     try {
       const take = (limited: AbortSignal) => automatic.take(reason, limited);
-      return { backup: await withTimeout('The backup', OPERATION_TIMEOUT_MS, signal, take) };
+      return { backup: await withTimeout('The backup', BACKUP_BEFORE_TIMEOUT_MS, signal, take) };
     } catch (cause) {
       const failure = `No backup was taken before the ${reason}: ${errorMessage(cause)}`;
       if (!signal.aborted) automatic.reportSkipped(new Error(failure, { cause }));
@@ -125,4 +127,13 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
     if (backup === undefined || previous?.backup === undefined) return;
     await backup.storage.remove(previous.backup.file.name, signal).catch(() => undefined);
   }
+}
+
+function ofAutomatic(settings: ScheduleDeps['settings']): ScheduleDeps['settings'] {
+  return {
+    get lastKnown() {
+      return settings.lastKnown.ofAutomatic ?? settings.lastKnown;
+    },
+    effective: (signal) => settings.effective(signal).then((it) => it.ofAutomatic ?? it),
+  };
 }

@@ -4,6 +4,7 @@ import { open, unlink } from 'node:fs/promises';
 import path from 'node:path';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { SqlEngine } from '@microcluster/dqlite';
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { BackupSpace } from '../../database/engine/backup-space.js';
@@ -87,11 +88,15 @@ export async function takeBackup(
     const handle = await open(file, 'w+', 0o600);
     try {
       source.capacity?.countAsReusable(handle);
-      const header = await copyInto(file, source, signal);
+      const combined = anySignal(signal, source.space?.watchCopy(handle));
+      const header = await copyInto(file, source, combined).catch((error: unknown) => {
+        combined.throwIfAborted();
+        throw error;
+      });
       claim?.[Symbol.dispose]();
       await onCopied?.((await handle.stat()).size);
       const database = handle.createReadStream({ highWaterMark: CHUNK_BYTES });
-      return addAbortSignal(signal, sealBackup(database, header));
+      return addAbortSignal(combined, sealBackup(database, header));
     } catch (error) {
       await handle.close();
       throw error;
