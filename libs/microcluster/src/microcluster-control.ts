@@ -7,7 +7,7 @@ import { untilReady, type WaitOptions } from './client/until-ready.js';
 import type { RestoredBackup, RestoreOptions } from './operations/backup/backup-client.js';
 import type { BackupHeader } from './operations/backup/backup-format.js';
 import type { BackupSourceOptions } from './operations/backup/backup-source.js';
-import { verifyStoredBackup } from './operations/backup/backup-tools.js';
+import { verifySource } from './operations/backup/backup-tools.js';
 import type { MemberEngine } from './operations/doctor/check-database-processes.js';
 import type { CollectOptions } from './operations/doctor/collect.js';
 import type { Finding, Fix } from './operations/doctor/finding.js';
@@ -235,18 +235,19 @@ export abstract class MicroclusterControl<TFix = unknown> {
   /**
    * Verifies a backup by reading all of it.
    *
-   * @param source a path or an `s3://` URL
+   * @param source as for {@link restore}
    * @throws MicroclusterError if it is not a backup or is corrupt
    */
   async checkBackup(source: string, options: BackupSourceOptions = {}): Promise<BackupHeader> {
-    return (await verifyStoredBackup(source, options)).header;
+    return (await this.withClient((daemon) => verifySource(source, { ...options, daemon }))).header;
   }
 
   /**
    * Replaces the application's tables with the tables of a backup, for the whole cluster and in one transaction. The
    * cluster keeps its members and join tokens. No timeout by default.
    *
-   * @param source a path or an `s3://` URL. This process downloads and decrypts it, so the daemon never sees the key.
+   * @param source a path, an `s3://` URL or `member://MEMBER/FILE`. Without credentials for S3, a backup in the
+   * daemon's destination is downloaded through the daemon. This process decrypts it, so the daemon never sees the key.
    * @throws MicroclusterClientError with the daemon's reason; nothing has changed then
    */
   restore(source: string, options: RestoreOptions = {}): Promise<RestoredBackup> {

@@ -53,14 +53,12 @@ export function parseS3Location(
   environment: Environment,
 ): S3Location {
   const own = readSettings('backups.s3.', options, environment);
-  const endpoint =
-    own.endpoint ?? variableIn(environment, 'AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL');
-  const region = own.region ?? variableIn(environment, 'AWS_REGION', 'AWS_DEFAULT_REGION');
+  const endpoint = s3EndpointOf(options, environment);
   return {
     ...parseS3Url(url),
-    endpoint: endpoint === undefined ? undefined : parseEndpoint(endpoint),
+    endpoint,
     addressingStyle: parseAddressingStyle(own.addressingStyle, endpoint),
-    region: parseRegion(region ?? DEFAULT_REGION),
+    region: s3RegionOf(options, environment) ?? DEFAULT_REGION,
     requestTimeoutMs: own.requestTimeoutMs,
     ...credentialSource({ ...options, ...own }, environment),
   };
@@ -84,6 +82,31 @@ export function parseS3Destination(
 
 function rejectFault(setting: string, fault: string | undefined): void {
   if (fault !== undefined) throw new InvalidValueError(`${setting} ${fault}`);
+}
+
+/** The endpoint that the options or the environment name. */
+export function s3EndpointOf(options: S3Connection, environment: Environment): string | undefined {
+  const endpoint =
+    readSettings('backups.s3.', options, environment).endpoint ??
+    variableIn(environment, 'AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL');
+  return endpoint === undefined ? undefined : parseEndpoint(endpoint);
+}
+
+/** The region that the options or the environment name. */
+export function s3RegionOf(options: S3Connection, environment: Environment): string | undefined {
+  const region =
+    readSettings('backups.s3.', options, environment).region ??
+    variableIn(environment, 'AWS_REGION', 'AWS_DEFAULT_REGION');
+  return region === undefined ? undefined : parseRegion(region);
+}
+
+/** Whether the options or the environment name credentials, even invalid ones. */
+export function hasS3Credentials(options: S3Connection, environment: Environment): boolean {
+  const named =
+    options.credentials ??
+    readSettings('backups.s3.', options, environment).credentialsFile ??
+    variableIn(environment, 'AWS_SHARED_CREDENTIALS_FILE');
+  return named !== undefined || Object.keys(credentialsIn(environment)).length > 0;
 }
 
 /** @throws InvalidValueError if `url` is not `s3://BUCKET` or `s3://BUCKET/KEY` */

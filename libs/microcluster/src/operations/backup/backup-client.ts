@@ -114,7 +114,7 @@ export async function restoreFrom(
   const { withPlainBackup } = await import('./backup-source.js');
   const { onVerified, onPreview, signal, timeoutMs = 0 } = options;
   const limits = { timeoutMs, ...(signal && { signal }) };
-  return withPlainBackup(source, options, async (backup) => {
+  return withPlainBackup(source, { ...options, daemon: client }, async (backup) => {
     const request = { ...limits, query: await dataSizeQuery(backup.file) };
     // The daemon verifies the file too, so without a callback there is no reason to read it twice.
     await onVerified?.(await checkBackup(backup, signal));

@@ -5,16 +5,18 @@ import { open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { isS3Url, parseS3Url, s3UrlOf } from '../../settings/s3-settings.js';
+import { daemonFor, isMemberUrl, readThrough, type DaemonOption } from './daemon-backups.js';
 import { assertPlaintextAllowed, decrypted, encodingOf, HEAD_BYTES } from './decrypt-backup.js';
 import type { Bytes } from './storage/backup-storage.js';
 import { latestOf, listStoredBackups, storageAt, type StorageOptions } from './stored-backups.js';
 
 /** Options that select a backup and decrypt it. */
 export interface BackupSourceOptions extends StorageOptions {
-  /** The source is a directory or an S3 prefix, and its newest scheduled backup is used. Default `false`. */
+  /** The source is a directory, an S3 prefix or `member://MEMBER`, and its newest backup is used. Default `false`. */
   readonly latest?: boolean;
   /** A file with age private keys, as `age-keygen` writes it. An encrypted backup needs it, and any other is rejected. */
   readonly identityFile?: string;
@@ -28,10 +30,10 @@ export interface PlainBackup {
   readonly location: string;
 }
 
-/** Runs `work` with the backup at `source`, which is a path or an `s3://` URL. */
+/** Runs `work` with the backup at `source`, which is a path, an `s3://` URL or `member://MEMBER/FILE`. */
 export async function withPlainBackup<T>(
   source: string,
-  options: BackupSourceOptions,
+  options: BackupSourceOptions & DaemonOption,
   work: (backup: PlainBackup) => Promise<T>,
 ): Promise<T> {
   const { identityFile } = options;
@@ -43,22 +45,41 @@ export async function withPlainBackup<T>(
     options.latest === true
       ? latestOf(await listStoredBackups(source, options), source).location
       : source;
-  if (!isS3Url(location) && !(await needsCopy(location))) {
+  if (isPrefix(location)) throw notOneBackup(location);
+  if (!isS3Url(location) && !isMemberUrl(location) && !(await needsCopy(location))) {
     assertPlaintextAllowed(location, identities);
     return work({ file: location, location });
   }
-  const bytes = decrypted(await read(location, options), location, identities);
+  const bytes = decrypted(read(location, options), location, identities);
   return withUnlinkedFile(bytes, (file) => work({ file, location }));
 }
 
-async function read(location: string, options: StorageOptions): Promise<Bytes> {
+/** Atomically copies a backup to `file` with mode 0600, and does not decrypt it. */
+export async function saveStoredBackup(
+  location: string,
+  file: string,
+  options: StorageOptions & DaemonOption,
+): Promise<void> {
+  if (isPrefix(location))
+    throw new InvalidValueError(`${location} is not one backup; name a file in it`);
+  await writeStreamAtomic(file, read(location, options), 0o600);
+}
+
+async function* read(location: string, options: StorageOptions & DaemonOption): Bytes {
   const signal = options.signal ?? new AbortController().signal;
-  if (!isS3Url(location)) {
-    return (await storageAt(path.dirname(location), options)).read(path.basename(location), signal);
-  }
-  const { bucket, key } = parseS3Url(location);
-  if (key === '' || location.endsWith('/')) throw notOneBackup(location);
-  return (await storageAt(s3UrlOf({ bucket, key: '' }), options)).read(key, signal);
+  const daemon = await daemonFor(location, options);
+  if (daemon !== undefined) return yield* readThrough(daemon, location, signal);
+  const s3 = isS3Url(location) ? parseS3Url(location) : undefined;
+  const [parent, name] =
+    s3 === undefined
+      ? [path.dirname(location), path.basename(location)]
+      : [s3UrlOf({ ...s3, key: '' }), s3.key];
+  yield* (await storageAt(parent, options)).read(name, signal);
+}
+
+/** Whether a URL names a bucket, a member or a folder. */
+function isPrefix(location: string): boolean {
+  return /^(?:s3|member):\/\/(?:[^/]+|.+\/)$/i.test(location);
 }
 
 function notOneBackup(location: string): Error {

@@ -1,6 +1,7 @@
 /** Lists and verifies backups without a daemon or a state directory. The code is loaded with the first call. */
 import type { VerifiedBackup } from './backup-client.js';
 import type { BackupSourceOptions } from './backup-source.js';
+import type { DaemonOption } from './daemon-backups.js';
 import type { StorageOptions, StoredBackup } from './stored-backups.js';
 
 /** Lists the scheduled backups in a directory or under an `s3://` URL, oldest first. */
@@ -17,9 +18,17 @@ export async function listBackups(
  *
  * @throws MicroclusterError if it is not a backup or is corrupt; Error if it cannot be read or decrypted
  */
-export async function verifyStoredBackup(
+export function verifyStoredBackup(
   source: string,
   options: BackupSourceOptions = {},
+): Promise<VerifiedBackup> {
+  return verifySource(source, options);
+}
+
+/** Like {@link verifyStoredBackup}, and also for a backup that only a daemon can read. */
+export async function verifySource(
+  source: string,
+  options: BackupSourceOptions & DaemonOption,
 ): Promise<VerifiedBackup> {
   const { withPlainBackup } = await import('./backup-source.js');
   const { checkBackup } = await import('./backup-client.js');

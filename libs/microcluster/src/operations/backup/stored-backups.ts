@@ -1,10 +1,11 @@
-/** Finds scheduled backups in a directory or in S3. It needs no daemon. */
+/** Finds stored backups in a directory, in S3 or on a member. Only the last needs a daemon. */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { S3Connection } from '../../settings/s3-options.js';
 import type { Environment } from '../../settings/read-settings.js';
 import { isS3Url, parseS3Location } from '../../settings/s3-settings.js';
+import { daemonFor, listThrough, type DaemonOption } from './daemon-backups.js';
 import { parseScheduledName } from './decide-schedule.js';
 import type { BackupStorage } from './storage/backup-storage.js';
 import { DirectoryStorage } from './storage/directory-storage.js';
@@ -36,13 +37,28 @@ export interface StoredBackup {
   readonly isEncrypted: boolean;
 }
 
-/** The backups in a directory or under an `s3://` URL, oldest first. Files with other names are left out. */
+/** The backups in a directory, under an `s3://` URL or at `member://MEMBER`, oldest first. Other files are left out. */
 export async function listStoredBackups(
   location: string,
-  options: StorageOptions,
+  options: StorageOptions & DaemonOption,
 ): Promise<StoredBackup[]> {
+  const signal = options.signal ?? new AbortController().signal;
+  const daemon = await daemonFor(location, options);
+  if (daemon !== undefined) {
+    const { backups, failures } = await listThrough(daemon, location, signal);
+    if (backups.length === 0 && failures.length > 0) {
+      throw new Error([`Found no backups in ${location}.`, ...failures].join('\n'));
+    }
+    return backups.toReversed().map((backup) => ({
+      location: backup.location,
+      time: new Date(backup.time),
+      owner: backup.owner,
+      size: backup.size,
+      isEncrypted: backup.encrypted,
+    }));
+  }
   const storage = await storageAt(location, options);
-  const files = await storage.list(options.signal ?? new AbortController().signal);
+  const files = await storage.list(signal);
   return files
     .flatMap(({ name, size }): StoredBackup[] => {
       const parsed = parseScheduledName(path.posix.basename(name));
