@@ -16,7 +16,7 @@ import type { Settings } from './settings.js';
 
 const UNKNOWN = 'The request may or may not have taken effect (OUTCOME_UNKNOWN)';
 
-export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
+export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 export interface RequestOptions extends Pick<ClientRequestOptions, 'accept'> {
   readonly body?: unknown;

@@ -11,6 +11,7 @@ import {
   defineSessions,
   defineUsers,
 } from './definitions/access.js';
+import { defineBackups } from './definitions/backups.js';
 import { defineCertificates } from './definitions/certificates.js';
 import { defineCluster, defineInit, defineStartEmpty } from './definitions/cluster.js';
 import {
@@ -21,7 +22,7 @@ import {
   defineStatus,
   defineSupport,
 } from './definitions/daemon.js';
-import { defineBackups, defineData, defineDatabase, defineImport } from './definitions/data.js';
+import { defineData, defineDatabase, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
 import { defineFormation, defineSecret } from './definitions/formation.js';
 import { defineLibraryCommands, peek } from './definitions/libraries.js';

@@ -1,8 +1,8 @@
 /** The commands that read and write the data. */
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
-import type { SourceFlags } from '../commands/stored-backups.js';
-import { FORMATS, type Definitions } from './definitions.js';
+import { withSourceOptions } from './backups.js';
+import type { Definitions } from './definitions.js';
 
 export function defineData(program: Command, { lazy }: Definitions): void {
   leaf(program, 'sql <query>', 'Run SQL on the database of the cluster', '30s')
@@ -44,48 +44,6 @@ export function defineDatabase(program: Command, { lazy }: Definitions): void {
       '\nWrites continue. A damaged member repairs itself. Exits with 2 unless every member is ok.',
     )
     .action(lazy(async () => (await import('../commands/verify.js')).verify));
-}
-
-export function defineBackups(program: Command, { lazy }: Definitions): void {
-  const backups = groupOf(program.command('backups').description('List and verify stored backups'));
-  withS3Options(
-    leaf(backups, 'list [location]', 'List the scheduled backups in a directory or in S3', '0'),
-  )
-    .option('-f, --format <format>', FORMATS, 'table')
-    .addHelpText(
-      'after',
-      '\nThe location is a directory or s3://BUCKET/PREFIX. Default: the destinations of the daemon.',
-    )
-    .action(
-      lazy(async () => (await import('../commands/stored-backups.js')).list, { needs: 'nothing' }),
-    );
-  withSourceOptions(
-    leaf(backups, 'verify [backup]', 'Check that a backup is intact and can be decrypted', '0'),
-  ).action(
-    lazy(async () => (await import('../commands/stored-backups.js')).verify, { needs: 'nothing' }),
-  );
-}
-
-function withSourceOptions(command: Command): Command {
-  command
-    .option('--latest', "use the newest backup in a directory or S3 prefix; default: the daemon's")
-    .option('-i, --identity <file>', 'decrypt with the age private key in this file')
-    .addHelpText('after', '\nThe backup is a file or s3://BUCKET/KEY.')
-    .hook('preAction', () => {
-      if (command.args.length > 0 || command.opts<SourceFlags>().latest === true) return;
-      command.error(
-        "error: missing required argument 'backup'; pass a file, an s3:// URL, or --latest",
-      );
-    });
-  return withS3Options(command);
-}
-
-function withS3Options(command: Command): Command {
-  return command
-    .option('--endpoint <url>', 'URL of the S3 server [env: AWS_ENDPOINT_URL_S3]')
-    .option('--addressing-style <style>', 'path, or virtual for the bucket in the host name')
-    .option('--region <region>', 'region of the bucket [env: AWS_REGION]')
-    .option('--credentials-file <file>', 'AWS credentials file, instead of AWS_ACCESS_KEY_ID');
 }
 
 export function defineImport(program: Command, { lazy }: Definitions): void {
