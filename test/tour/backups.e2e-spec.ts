@@ -134,6 +134,10 @@ it('displaces only backups with the same reason, and stores one while S3 fails',
     expect((await call(c2, 'POST', STORED)).failures).toEqual([
       expect.stringContaining('AccessDenied'),
     ]);
+  expect(await c2.tryControl('backups', 'list')).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('member://c1/'),
+  });
   const reasons = (await filesOf(c2)).map((name) => /(?:manual|restore)?\.mcb/.exec(name)?.[0]);
   expect(reasons).toEqual(['.mcb', 'restore.mcb', 'manual.mcb', 'manual.mcb']);
 });

@@ -76,7 +76,11 @@ async function listCluster(settings: Settings, format: Format): Promise<void> {
     request(settings, 'GET', STORED_BACKUPS_PATH),
   );
   const what = `GET ${STORED_BACKUPS_PATH}`;
-  const { backups, failures } = parseResponse(clusterBackupsSchema, what, response);
+  const {
+    backups,
+    failures,
+    s3_failed: hasS3Failed,
+  } = parseResponse(clusterBackupsSchema, what, response);
   const local = settings.remote === undefined ? await memberName(settings) : undefined;
   // S3 and then this machine's directory come last, because scripts for 0.6 take the last row as their newest backup.
   const rank = ({ destination, member }: ClusterBackup): number =>
@@ -96,6 +100,8 @@ async function listCluster(settings: Settings, format: Format): Promise<void> {
   const own = backups.find((backup) => backup.destination === 's3' && !backup.other_cluster);
   await print(settings, format, listed, own?.owner, ['member', 'reason']);
   for (const failure of failures) settings.terminal.err(`Warning: ${visible(failure)}\n`);
+  // A script would otherwise take a member's backup for the newest in S3.
+  if (hasS3Failed === true) throw new Error('The list lacks the backups in S3');
 }
 
 function print(

@@ -101,7 +101,7 @@ export class BackupCatalog {
         ? it.answer
         : failed(`The backups of ${it.member.name} are not listed: ${describeFailure(it.error)}`),
     );
-    return merged([local, ...others, inS3]);
+    return { ...merged([local, ...others, inS3]), s3_failed: inS3.failures.length > 0 };
   }
 
   /** `undefined` for a file that is not a backup. */

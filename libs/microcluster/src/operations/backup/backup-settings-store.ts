@@ -96,7 +96,7 @@ export class BackupSettingsStore {
     if (change === undefined) {
       const { s3 } = await this.effective(signal);
       if (s3 !== undefined) return s3;
-      throw new InvalidValueError('The cluster has no S3 destination; enter one');
+      throw new InvalidValueError('The cluster has no S3 destination; set one first');
     }
     const { destination, credentials } = parseS3Change(change);
     if (credentials !== undefined) return locationOf(destination, credentials);
