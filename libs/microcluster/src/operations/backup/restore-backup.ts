@@ -5,7 +5,8 @@ import { clusterTablesIn } from '../../database/tables/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/copy/contents.js';
 import { findDamage } from '../../database/copy/find-damage.js';
 import { matchMembers } from '../../database/member-rows/match-members.js';
-import { schemaObjects } from '../../database/copy/read-contents.js';
+import { raiseCounters } from '../../database/copy/raise-counters.js';
+import { readCounters, schemaObjects } from '../../database/copy/read-contents.js';
 import { withoutSchemaGuard } from '../../database/migrations/apply/schema-guard.js';
 import type { OwnerVersions } from '../../database/migrations/apply/schema-state.js';
 import { SchemaUpdateError } from '../../database/migrations/apply/schema-update-error.js';
@@ -103,6 +104,9 @@ export async function restoreBackup(
       const history = backup.histories.get(feature.name)?.filter((it) => it !== undefined) ?? [];
       await features.storeSchema({ ...feature, history });
     }
+    const readReplacedCounters = async () =>
+      (await readCounters(connection, options)).filter(({ table }) => plan.isReplaced(table));
+    const counters = await readReplacedCounters();
     await dropContents(connection, plan.isReplaced, options);
     const records = backupContents(file, source, sql.name, signal);
     const checked = rejectClusterTableAccess(records, plan.current, source);
@@ -113,7 +117,12 @@ export async function restoreBackup(
       executor,
       options,
     );
+    // Raise the counters before the migrations, which may insert rows, and after them, because they may create, rename
+    // or rebuild a table.
+    counters.push(...(await readReplacedCounters()));
+    await raiseCounters(connection, counters, options);
     await migrateFrom(header.schema.external);
+    await raiseCounters(connection, counters, options);
     await requireMigratedTables(connection, plan.current, () => migrateFrom(0), source, options);
     await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
     await finishRestore();
