@@ -9,7 +9,7 @@ const DECORATORS = 'libs/microcluster/src/cluster/hooks/hook-decorators.ts';
 const CAPABILITIES = [
   ['`preInit`', 'Always', 'No', 'No', 'No'],
   [
-    '`postBootstrap`, `preJoin`, `postJoin`, `newMember`, `databaseOpen`, `heartbeat`, `postRemove`, `daemonConfigUpdate`',
+    '`postBootstrap`, `preJoin`, `postJoin`, `newMember`, `databaseOpen`, `heartbeat`, `postRemove`, `daemonConfigUpdate`, `restore`',
     'Always',
     'Yes',
     'Yes',
@@ -44,6 +44,7 @@ const LIMITS = [
     "`timeouts.request`, or until shortly before a longer timeout of `microctl shutdown`. [systemd's stop timeout](systemd.md#graceful-shutdown) still applies. After a removal, a shutdown does not wait for the hook.",
     'The database closes.',
   ],
+  ['`restore`', '5 minutes', 'The hook counts as failed.'],
   ['`heartbeat`', 'Two heartbeat intervals', 'The next round starts.'],
   ['`start`, `databaseOpen`', 'None', ''],
 ];
@@ -85,7 +86,7 @@ export async function hooksPage(root) {
 
 To [register a cluster hook](../develop/hooks-and-events.md), decorate a method of any provider, or pass a function under its name in the \`hooks\` option.
 
-A hook receives [the context](#the-context) first, and may be asynchronous. Hooks of the same name run sequentially: first the function, then the decorated methods in module order. The first failure skips the remaining hooks.
+A hook receives [the context](#the-context) first, and may be asynchronous. Hooks of the same name run sequentially: first the function, then the decorated methods in module order. Methods with \`@OnRestore({ library: true })\` precede both. The first failure skips the remaining hooks.
 
 ${table(['Decorator', 'Name', 'When it runs', 'Further arguments'], rows)}
 

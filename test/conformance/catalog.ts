@@ -389,6 +389,8 @@ export const catalog: readonly Row[] = [
   row('DELETE', '/core/1.0/virtual-address',              internal, false, false, { reached: { open: ok } }),
   row('POST',   '/core/internal/virtual-address/check',   internal, true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
   row('POST',   '/core/internal/virtual-address/refresh', internal, false, false, { reached: { open: ok } }),
+  // Our addition: the notice of a restore.
+  row('POST',   '/core/internal/restore-notice',          internal, false, false, { body: '{}', reached: { open: invalid } }),
   // Our addition: the reset of an only member.
   row('POST',   '/core/control/reset',                    local,    false, false, { body: '{}', reached: { open: invalid } }),
   // Our additions: key proofs, the bus, and the commands of libraries.

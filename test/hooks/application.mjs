@@ -133,7 +133,7 @@ const work = {
 };
 
 const HOOKS = `preInit postBootstrap preJoin postJoin newMember start databaseOpen databaseClose heartbeat preRemove
-  postRemove daemonConfigUpdate`;
+  postRemove daemonConfigUpdate restore`;
 const hooks = Object.fromEntries(
   HOOKS.split(/\s+/).map((hook) => [
     hook,

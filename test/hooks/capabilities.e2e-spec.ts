@@ -76,6 +76,9 @@ beforeAll(async () => {
   await observe(() => crash(c2, 'postJoin', () => c2.join(token)).then(() => c2.start()), late);
   await observe(() => c2.join(token));
   await observe(() => clientOf(c2).withClient((client) => client.updateDaemonConfig({})));
+  const backup = join(cluster.directory, 'backup.mcb');
+  await c1.control('backup', backup);
+  await observe(() => c1.control('restore', backup, '--yes'));
   order(c1, 'heartbeat', 'error');
   await observe(() => untilNoted(c1, 'heartbeat began'), { heartbeat: 'Always' });
   await observe(() => c2.stop(), { databaseClose: 'At shutdown' });

@@ -62,6 +62,7 @@ export async function restore(
         progress.hiddenDuring(async () => {
           previewed = describeOrphans(preview.orphanedRows);
           terminal.err(describePreview(preview) + previewed);
+          for (const notice of preview.notices ?? []) terminal.err(`${escapeControls(notice)}\n`);
           if (!isConfirmed) await confirmRestore(settings);
         }),
     }),
@@ -70,6 +71,12 @@ export async function restore(
   const orphans = describeOrphans(restored.orphanedRows);
   if (orphans !== previewed) terminal.err(orphans);
   terminal.out(`Restored ${restored.rows} rows in ${restored.tables} tables\n`);
+  if (restored.restartMembers !== undefined) {
+    const names = escapeControls(restored.restartMembers.join(', '));
+    terminal.err(
+      `Restart these members one at a time, because they may still use data from before the restore: ${names}\n`,
+    );
+  }
 }
 
 function describeOrphans(rows: readonly string[] = []): string {

@@ -162,6 +162,8 @@ export const WARNING_EVENTS = {
     'An entity has a PostgreSQL or MySQL column type. Set `typeorm.portedFrom`, and generate a migration.',
   'private-key-exposed':
     'Other accounts can read a private key. Change its mode, and [rotate the key](../operate/rotate-certificates.md).',
+  'query-cache-not-cleared':
+    "The provider of TypeORM's query cache failed to clear it after a reset. Restart the daemon.",
   'reaping-failed': 'The leader could not check for incomplete joins, and will retry.',
   'recovery-archive-kept':
     'This member created the recovery archive, so it does not load it. Delete the archive when all members are healthy.',
@@ -184,6 +186,8 @@ export const WARNING_EVENTS = {
     'A public server has rejected `count` requests with 503, because [writers are waiting](../operate/handle-overload.md) (logged every 10 s). Run `microctl doctor`.',
   'reset-hook-failed':
     'A `preRemove` hook failed or timed out during a forced reset. The reset continued, so check what the hook has left.',
+  'restore-hook-failed':
+    'A `restore` hook failed, and is retried. The member also restarts, if a service manager runs it and it has not started since the restore.',
   'rollback-failed':
     'A failed bootstrap or join was not fully rolled back. Restart the daemon to finish.',
   'rollback-hook-failed':

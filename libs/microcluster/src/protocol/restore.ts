@@ -15,6 +15,8 @@ export const restorePreviewSchema = z.object({
   member: z.string().optional(),
   application: z.string().optional(),
   orphaned_rows: orphanedRows,
+  /** What features say about the restore, as complete sentences. */
+  notices: z.array(z.string()).default([]),
 });
 export type RestorePreviewReply = z.output<typeof restorePreviewSchema>;
 
@@ -26,4 +28,22 @@ export const restoreReplySchema = z.object({
   undo_location: z.string().nullable().default(null),
   undo_failure: z.string().nullable().default(null),
   orphaned_rows: orphanedRows,
+  /** The members that keep what their application has loaded until an operator restarts them. */
+  restart_members: z.array(z.string()).default([]),
 });
+
+/** Tells a member about a restore, so that it need not wait for its next check. Version 0.6 has no such endpoint. */
+export const RESTORE_NOTICE_PATH = '/core/internal/restore-notice';
+
+export const restoreNoticeSchema = z.object({ id: z.string() });
+export const restoreNoticeReplySchema = z.object({ needs_manual_restart: z.boolean() });
+
+/** Why a member's application may still use data that a restore has replaced. */
+export const pendingRestoreSchema = z.object({
+  /** Absent if the process has started after the restore. */
+  restart: z.enum(['manual', 'automatic']).optional(),
+  /** What the automatic restart waits for. */
+  obstacle: z.string().optional(),
+  hook_failed: z.boolean(),
+});
+export type PendingRestore = z.output<typeof pendingRestoreSchema>;

@@ -39,6 +39,16 @@ export interface FeatureOptions {
    */
   readonly beforeRestore?: (sql: SqlExecutor) => Promise<() => Promise<void>>;
   /**
+   * Returns what an operator should know before confirming a restore, as complete sentences. It must only read.
+   *
+   * @param backup the backup before any migration, so it may lack the feature's tables or columns
+   * @param cluster the cluster's current data
+   */
+  readonly restoreNotices?: (
+    backup: Pick<SqlExecutor, 'query'>,
+    cluster: Pick<SqlExecutor, 'query'>,
+  ) => Promise<readonly string[]>;
+  /**
    * Runs at the end of the transaction of `microctl import` or `microcluster data import`, but not for a SQL script.
    *
    * @param tables the names of the imported tables
@@ -73,6 +83,7 @@ export interface FeatureOptions {
 type FeatureHook =
   | 'beforeMigrations'
   | 'beforeRestore'
+  | 'restoreNotices'
   | 'afterImport'
   | 'replaceRefusals'
   | 'checkSchema'
@@ -111,6 +122,7 @@ const optionsSchema = z.strictObject({
     .custom<Feature['beforeMigrations']>(isFunction, 'must be a function')
     .optional(),
   beforeRestore: z.custom<Feature['beforeRestore']>(isFunction, 'must be a function').optional(),
+  restoreNotices: z.custom<Feature['restoreNotices']>(isFunction, 'must be a function').optional(),
   afterImport: z.custom<Feature['afterImport']>(isFunction, 'must be a function').optional(),
   replaceRefusals: z
     .custom<Feature['replaceRefusals']>(isFunction, 'must be a function')

@@ -1,6 +1,13 @@
 /** Each member has its own entries. A change on one member removes the entry from the others. */
 import { EventEmitter } from 'node:events';
-import { ClusterBus, DoctorCheck, type CheckFinding } from '@microcluster/nest';
+import {
+  ClusterBus,
+  DoctorCheck,
+  OnDatabaseClose,
+  OnPreInit,
+  OnRestore,
+  type CheckFinding,
+} from '@microcluster/nest';
 import { performance } from '@microcluster/nest/timers';
 import { Inject, Injectable } from '@nestjs/common';
 import type { Keyv, KeyvStoreAdapter, StoredData } from 'keyv';
@@ -137,6 +144,14 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
       const entry = this.find(key);
       if (entry !== undefined) yield [prefix + key, entry.value as Awaited<Value>];
     }
+  }
+
+  /** A restore or a reset replaces the data that the entries came from. Each member clears its own. @internal */
+  @OnRestore({ library: true })
+  @OnDatabaseClose()
+  @OnPreInit()
+  clearLocalEntries(): void {
+    this.entries.clear();
   }
 
   /** @internal */

@@ -8,7 +8,7 @@ import {
 } from '../../../microcluster/src/tooling/migration-generator/project.fixture.js';
 import { parseFeature } from '../../../microcluster/src/settings/features.js';
 import { contract, expand } from '../../../microcluster/src/settings/migration-marks.js';
-import { QUEUE_FEATURES } from '../queue/job-schema.js';
+import { QUEUE_FEATURES } from '../queue/queue-features.js';
 import { provider } from './changes.fixture.js';
 import { CHANGES_FEATURE } from './changes.module.js';
 import { OnChange, watchTable } from './index.js';

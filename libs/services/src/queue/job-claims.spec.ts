@@ -5,7 +5,7 @@ import { LeasesModule } from '../leases/leases.module.js';
 import { Leases } from '../leases/leases.js';
 import { startMember } from '../services.fixture.js';
 import { COMPLETED, JobClaims } from './job-claims.js';
-import { QUEUE_FEATURES } from './job-schema.js';
+import { QUEUE_FEATURES } from './queue-features.js';
 import { JobTable } from './job-table.js';
 
 const ONE_JOB = { handler: { name: 'work', attempts: 5, backoffMs: 0, maxBackoffMs: 0 }, count: 1 };

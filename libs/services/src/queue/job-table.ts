@@ -16,7 +16,7 @@ import {
   type JobState,
   type QueueSummary,
 } from './job-info.js';
-import { BATCH_SIZE, LAST_NUMBER, nextFinishOrder, READY_STATE, UNIQUE_KEY } from './job-schema.js';
+import { BATCH_SIZE, cancelAssignments, LAST_NUMBER, READY_STATE } from './job-schema.js';
 import { isOrphaned } from './member-identities.js';
 import { summarize, toGroups, type CountRow, type JobGroup } from './queue-summaries.js';
 import { isJobOf, jobNameIn, storedNames } from './stored-names.js';
@@ -128,9 +128,7 @@ export class JobTable {
   /** Fails an unfinished job, or marks it if it is active. @returns the job afterwards */
   async cancel(id: string): Promise<JobInfo | undefined> {
     const update = `UPDATE cluster_jobs AS job
-      SET canceled = 1, error = ?2, stack = NULL, unique_key = ${UNIQUE_KEY}, next_key = NULL,
-          state = iif(state = 'active', state, 'failed'), finished_at = iif(state = 'active', NULL, ${checkedNow('?1')}),
-          finish_order = ${nextFinishOrder(`'failed'`)}
+      SET ${cancelAssignments('?2', checkedNow('?1'))}
       WHERE id = ?3 AND finished_at IS NULL`;
     const read = `SELECT ${INFO_COLUMNS} FROM cluster_jobs AS job WHERE id = ?`;
     const [row] = await this.database.once(() =>

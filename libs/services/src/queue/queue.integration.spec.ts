@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { LeasesModule } from '../leases/leases.module.js';
 import { captureLog, deferred, of, startCluster, untilAborted } from '../services.fixture.js';
 import { ClusterQueueModule, JobHandler, JobQueue } from './index.js';
-import { QUEUE_FEATURES } from './job-schema.js';
+import { QUEUE_FEATURES } from './queue-features.js';
 
 /** Only member 2 has the handler. */
 function application(handle, handlerOptions = {}, options = {}) {

@@ -13,7 +13,7 @@ import { JobInserts } from './job-inserts.js';
 import { JobOutcomes } from './job-outcomes.js';
 import { JobQueue } from './job-queue.js';
 import { JobRunner } from './job-runner.js';
-import { QUEUE_FEATURES } from './job-schema.js';
+import { QUEUE_FEATURES } from './queue-features.js';
 import { JobTable } from './job-table.js';
 import { JobTransitions } from './job-transitions.js';
 import { JobWaiters } from './job-waiters.js';

@@ -1,9 +1,19 @@
 /** Decorators that turn a provider's method into a cluster hook. */
 import { SetMetadata } from '@nestjs/common';
+import { LIBRARY_HOOK_METADATA } from './hook-metadata.js';
 import type { HookArguments, HookName } from './lifecycle-hooks.js';
 
 /** The metadata key of a hook method. Its value is the hook's name, or a list if the method has several hooks. */
 export const HOOK_METADATA = Symbol.for('@microcluster/nest:hook');
+
+/** The options of `@OnRestore()`. */
+export interface RestoreHookOptions {
+  /**
+   * Set it in a library, whose hook reloads only its own state. The hook then runs before the application's, and does
+   * not prevent the restart of an application that has none. Default `false`.
+   */
+  readonly library?: boolean;
+}
 
 type HookMethod<Name extends HookName> = (...args: HookArguments[Name]) => void | Promise<void>;
 
@@ -14,12 +24,16 @@ export type HookDecorator<Name extends HookName> = <Method extends HookMethod<Na
   descriptor: TypedPropertyDescriptor<Method>,
 ) => void;
 
-function hookDecorator<Name extends HookName>(name: Name): () => HookDecorator<Name> {
-  return () => (target, key, descriptor) => {
-    const others: unknown = Reflect.getMetadata(HOOK_METADATA, Object(descriptor.value));
-    const value = others === undefined ? name : [others, name].flat();
-    SetMetadata(HOOK_METADATA, value)(target, key, descriptor);
-  };
+function hookDecorator<Name extends HookName, Args extends [RestoreHookOptions?] = []>(
+  name: Name,
+): (...args: Args) => HookDecorator<Name> {
+  return (...[options]) =>
+    (target, key, descriptor) => {
+      if (options?.library) SetMetadata(LIBRARY_HOOK_METADATA, name)(target, key, descriptor);
+      const others: unknown = Reflect.getMetadata(HOOK_METADATA, Object(descriptor.value));
+      const value = others === undefined ? name : [others, name].flat();
+      SetMetadata(HOOK_METADATA, value)(target, key, descriptor);
+    };
 }
 
 /** Runs before this member is bootstrapped or joined. */
@@ -54,3 +68,13 @@ export const OnPreRemove = hookDecorator('preRemove');
 export const OnPostRemove = hookDecorator('postRemove');
 /** Runs on the other members after a member has changed its configuration. */
 export const OnDaemonConfigUpdate = hookDecorator('daemonConfigUpdate');
+/**
+ * Runs on every member after a backup was restored. Reload everything that the application keeps from the database.
+ *
+ * @example
+ * \@OnRestore()
+ * async reloadKey() {
+ *   this.key = await this.keys.findOneByOrFail({ name: 'signing' });
+ * }
+ */
+export const OnRestore = hookDecorator<'restore', [options?: RestoreHookOptions]>('restore');

@@ -9,18 +9,23 @@ import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-
 import { ActiveProviders } from './active-providers.js';
 import { ClusterState } from './cluster-state.js';
 import { HOOK_METADATA } from './hook-decorators.js';
+import { LIBRARY_HOOK_METADATA } from './hook-metadata.js';
 import type { HookContext, HookDetails, HookName } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 import { RunningHooks } from './running-hooks.js';
 
 type Hook = (...args: unknown[]) => void | Promise<void>;
+type Owner = 'library' | 'application';
 
 const keepAlive = (): void => undefined;
 
 /** These hooks start work that never ends, so they do not continue the trace of a bootstrap or join. */
 const STARTS_BACKGROUND_WORK = new Set<HookName>(['start', 'databaseOpen']);
 
-/** Runs cluster hooks: first the function in the `hooks` option, then decorated methods in module order. */
+/**
+ * Runs cluster hooks: first the methods with the option `library`, then the function in the `hooks` option, and then the
+ * other decorated methods in module order.
+ */
 @Injectable()
 export class HookRunner {
   constructor(
@@ -59,18 +64,29 @@ export class HookRunner {
     }
   }
 
+  /** Whether this member has a hook of this name without the option `library`. @internal */
+  hasApplicationHook(name: HookName): boolean {
+    return this.hooksOf('application', name).next().done !== true;
+  }
+
   private *hooks(name: HookName): Generator<Hook> {
+    if (name === 'restore') yield* this.hooksOf('library', name);
+    yield* this.hooksOf('application', name);
+  }
+
+  private *hooksOf(owner: Owner, name: HookName): Generator<Hook> {
     // No other member ever runs `postBootstrap`, so a witness that an operator bootstraps must.
     const runsAll = !this.args.witness || name === 'postBootstrap';
     const given: unknown = Reflect.get(this.args.hooks, name);
-    if (runsAll && typeof given === 'function') yield given.bind(this.args.hooks);
+    if (owner === 'application' && runsAll && typeof given === 'function')
+      yield given.bind(this.args.hooks);
     const isActive = this.active.filter();
     for (const instance of providerInstances(this.discovery)) {
-      if (runsAll || isActive(instance)) yield* this.decorated(instance, name);
+      if (runsAll || isActive(instance)) yield* this.decorated(instance, owner, name);
     }
   }
 
-  private *decorated(provider: object, name: HookName): Generator<Hook> {
+  private *decorated(provider: object, owner: Owner, name: HookName): Generator<Hook> {
     const prototype: unknown = Object.getPrototypeOf(provider);
     if (typeof prototype !== 'object' || prototype === null) {
       return;
@@ -79,7 +95,8 @@ export class HookRunner {
       const method: unknown = Reflect.get(prototype, key);
       if (
         typeof method === 'function' &&
-        [Reflect.getMetadata(HOOK_METADATA, method)].flat().includes(name)
+        [Reflect.getMetadata(HOOK_METADATA, method)].flat().includes(name) &&
+        (Reflect.getMetadata(LIBRARY_HOOK_METADATA, method) === name) === (owner === 'library')
       ) {
         yield method.bind(provider);
       }

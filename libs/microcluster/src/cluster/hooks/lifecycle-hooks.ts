@@ -67,6 +67,11 @@ export interface HookArguments {
   postRemove: [context: HookContext, options: { readonly force: boolean }];
   /** On all other members after a member has changed its configuration. */
   daemonConfigUpdate: [context: HookContext, config: DaemonConfig];
+  /**
+   * On every member after a backup was restored. A member that was offline runs it once it is ready again. If the
+   * application has no such hook, or it fails, the member must restart. A failure is also logged and retried.
+   */
+  restore: [context: HookContext];
 }
 
 export type HookName = keyof HookArguments;

@@ -10,9 +10,11 @@ import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
+import { PendingRestoresTable } from '../../database/tables/pending-restores-table.js';
 import { RebuildTable } from '../../database/tables/rebuild-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
+import { UpdateLockTable } from '../../database/tables/update-lock-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
 import { VirtualAddressTable } from '../../database/tables/virtual-address-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -140,6 +142,8 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)) {
     users: new UsersTable(executor),
     virtualAddress: new VirtualAddressTable(executor),
     rebuild: new RebuildTable(executor),
+    restores: new PendingRestoresTable(executor),
+    updateLock: new UpdateLockTable(executor),
     schemaState: () => readSchemaState(executor),
   };
 }

@@ -15,7 +15,11 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { BackupCatalog } from '../../operations/backup/backup-catalog.js';
 import { decrypted } from '../../operations/backup/decrypt-backup.js';
-import { previewOrphanedRows } from '../../operations/backup/preview-orphans.js';
+import { previewContents } from '../../operations/backup/preview-contents.js';
+import {
+  RestoreAnnouncer,
+  type RestoreAnnouncement,
+} from '../../operations/backup/restore-announcer.js';
 import { restoreBackup } from '../../operations/backup/restore-backup.js';
 import {
   inspectBackup,
@@ -23,6 +27,7 @@ import {
   type InspectedBackup,
   type ReleaseVersions,
 } from '../../operations/backup/restore-plan.js';
+import { RestoreWatcher } from '../../operations/backup/restore-watcher.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { isSqliteBackup } from '../../operations/backup/sqlite-backup.js';
 import type { Bytes } from '../../operations/backup/storage/backup-storage.js';
@@ -31,8 +36,12 @@ import { receiveUpload } from '../../operations/import/receive-upload.js';
 import { StorageSurvey } from '../../operations/resources/storage-survey.js';
 import { DATA_SIZE_DOC, statedDataSize } from '../../operations/resources/upload-size.js';
 import { BACKUP_KEY_HEADER } from '../../protocol/cluster-backups.js';
+import { parseValue } from '../../protocol/parse-body.js';
 import {
+  RESTORE_NOTICE_PATH,
   RESTORE_PREVIEW_PATH,
+  restoreNoticeReplySchema,
+  restoreNoticeSchema,
   restorePreviewSchema,
   restoreReplySchema,
 } from '../../protocol/restore.js';
@@ -59,6 +68,8 @@ export class RestoreEndpoints {
     private readonly survey: StorageSurvey,
     private readonly catalog: BackupCatalog,
     private readonly backups: ScheduledBackups,
+    private readonly announcer: RestoreAnnouncer,
+    private readonly watcher: RestoreWatcher,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -80,7 +91,10 @@ export class RestoreEndpoints {
     try {
       const location = request.query.get('location');
       if (location !== null) request.audit({ target: location });
-      return await this.withUpload(request, (file, signal) => this.restoreFile(file, signal));
+      const announcement = this.announcer.begin(request);
+      return await this.withUpload(request, (file, signal) =>
+        this.restoreFile(file, announcement, signal),
+      );
     } finally {
       this.isRestoring = false;
     }
@@ -101,11 +115,30 @@ export class RestoreEndpoints {
       const sql = withPriority(this.runtime.opened.sql);
       const backup = await inspectBackup(file, 'The backup', sql.name, signal);
       const plan = await previewRestore(sql, backup, this.versions(), signal);
-      const orphanedRows = await previewOrphanedRows(sql, file, backup, plan, signal);
+      const { all } = this.features;
+      const { orphanedRows, notices } = await previewContents(sql, file, backup, plan, signal, all);
       const { created, member, application } = backup.header;
       const summary = { created, member, application };
-      return { ...summary, dropped_tables: plan.droppedTables, orphaned_rows: orphanedRows };
+      return {
+        ...summary,
+        dropped_tables: plan.droppedTables,
+        orphaned_rows: orphanedRows,
+        notices,
+      };
     });
+  }
+
+  @CoreRoute('POST', RESTORE_NOTICE_PATH, {
+    audit: false,
+    doc: {
+      summary: 'Notify this member of a restore',
+      body: restoreNoticeSchema,
+      reply: restoreNoticeReplySchema,
+    },
+  })
+  async notice({ body }: CoreRequest) {
+    const { id } = parseValue(restoreNoticeSchema, body, 'request');
+    return { needs_manual_restart: await this.watcher.notice(id) };
   }
 
   private versions(): ReleaseVersions {
@@ -170,7 +203,11 @@ export class RestoreEndpoints {
     return { undo_location: described?.location ?? null, undo_failure: failure };
   }
 
-  private async restoreFile(file: string, signal: AbortSignal) {
+  private async restoreFile(
+    file: string,
+    { record, publish }: RestoreAnnouncement,
+    signal: AbortSignal,
+  ) {
     const { upgrades } = this;
     let undo = {};
     const onVerified = async (backup: InspectedBackup): Promise<void> => {
@@ -183,10 +220,10 @@ export class RestoreEndpoints {
       this.versions(),
       (engine, targets) => upgrades.applyOn(engine, signal, { upTo: () => targets }),
       signal,
-      { features: this.features.all, onVerified, onRead: () => discardUpload(file) },
+      { features: this.features.all, onVerified, record, onRead: () => discardUpload(file) },
     );
     const { features: _features, ...summary } = { ...header, tables, rows };
     this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables, orphanedRows });
-    return { ...summary, ...undo, orphaned_rows: orphanedRows };
+    return { ...summary, ...undo, orphaned_rows: orphanedRows, restart_members: await publish() };
   }
 }

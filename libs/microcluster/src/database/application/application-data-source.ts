@@ -55,6 +55,15 @@ export class ApplicationDataSource extends DqliteDataSource {
   }
 
   /**
+   * Clears a query cache that has its own `provider`. A table needs no clearing, because it is replaced together with the
+   * data. Redis is left alone, because TypeORM would flush its whole database.
+   */
+  async clearQueryCache(): Promise<void> {
+    const { cache } = this.options;
+    if (typeof cache === 'object' && cache.provider) await this.queryResultCache?.clear();
+  }
+
+  /**
    * Synchronizes the tables with the entities. Allowed only in tests, because other members may run another release.
    */
   override async synchronize(dropBeforeSync = false): Promise<void> {

@@ -94,6 +94,7 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_rebuild', 'definition'),
   frameworkTable('core_commits', 'definition'),
   frameworkTable('core_update_turn', 'definition'),
+  frameworkTable('core_pending_restores', 'definition'),
   frameworkTable('core_patches', 'definition'),
   frameworkTable('core_schema_updates', 'rows'),
   frameworkTable('core_feature_schemas', 'rows'),

@@ -1,4 +1,7 @@
-/** The table `core_update_turn`, whose only row names the member that may run its `SCHEMA_UPDATE` program. */
+/**
+ * The table `core_update_turn`, whose only row names the member that may run its `SCHEMA_UPDATE` program, or restart
+ * after a restore.
+ */
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { hasTable } from '../sql/has-table.js';
 

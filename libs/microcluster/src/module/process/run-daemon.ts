@@ -14,6 +14,7 @@ import {
   type MicroclusterAdapterOptions,
 } from '../../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
+import { RestoreWatcher } from '../../operations/backup/restore-watcher.js';
 import { Health } from '../../operations/health/health.js';
 import { EffectiveVirtualAddress } from '../../settings/effective-virtual-address.js';
 import { parseEnvFlag, visible } from '../../protocol/operator-input/typed-word.js';
@@ -38,6 +39,8 @@ export const EXIT_STATUS = {
   stopped: 0,
   /** The startup, the shutdown or a member's reset failed. The last line on standard error gives the reason. */
   failed: 1,
+  /** The daemon shut down gracefully after a restore, so that its service manager starts it again. */
+  restart: 75,
 } as const;
 
 /**
@@ -149,6 +152,9 @@ async function run(
       stop(failure === undefined ? { signal: 'SIGTERM' } : { failure });
     });
     if (manager !== undefined) {
+      // Use a failure status, with which a unit that has `Restart=on-failure` restarts too.
+      app.get(RestoreWatcher).restart = () =>
+        stop({ signal: 'SIGTERM', status: EXIT_STATUS.restart });
       superviseDaemon(manager, {
         daemon,
         identity: app.get(MemberIdentity),
@@ -187,6 +193,8 @@ interface StopReason {
   /** Nest passes it to the shutdown hooks. */
   readonly signal?: NodeJS.Signals;
   readonly failure?: Error;
+  /** The exit status if nothing fails. Default 0. */
+  readonly status?: number;
 }
 
 /** Calls `stop` on each of `signals`, and ignores SIGHUP. @returns a function that removes the handlers */
@@ -251,9 +259,9 @@ const SILENT = { warn: () => undefined };
 async function closeAndExit(
   app: NestFastifyApplication | undefined,
   manager: ServiceManager | undefined,
-  { signal, failure }: StopReason,
+  { signal, failure, status: intended = EXIT_STATUS.stopped }: StopReason,
 ): Promise<void> {
-  let status: number = failure === undefined ? EXIT_STATUS.stopped : EXIT_STATUS.failed;
+  let status: number = failure === undefined ? intended : EXIT_STATUS.failed;
   manager?.notify({
     stopping: true,
     ...(failure !== undefined && { status: `Failed: ${failure.message}` }),

@@ -15,6 +15,7 @@ import { MEMBERSHIP_PROVIDERS } from './membership.providers.js';
 import { MONITORING_PROVIDERS } from './monitoring.providers.js';
 import { NETWORK_PROVIDERS } from './network.providers.js';
 import { REPAIR_PROVIDERS } from './repair.providers.js';
+import { RESTORE_PROVIDERS } from './restore.providers.js';
 import { STATE_PROVIDERS } from './state.providers.js';
 import { STATUS_PROVIDERS } from './status.providers.js';
 import { USER_PROVIDERS } from './user.providers.js';
@@ -36,6 +37,7 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...EVENT_PROVIDERS,
   ...HEARTBEAT_PROVIDERS,
   ...BACKUP_PROVIDERS,
+  ...RESTORE_PROVIDERS,
   ...AUDIT_PROVIDERS,
   ...EXTENSION_PROVIDERS,
   ...MANAGEMENT_PROVIDERS,

@@ -9,6 +9,7 @@ import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
+import { RestoreWatcher } from '../../operations/backup/restore-watcher.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { EntityCheck } from '../../operations/doctor/entity-check.js';
 import { ReportBuilder } from '../../operations/doctor/report-builder.js';
@@ -48,6 +49,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     addresses: AddressMonitor,
     formation: FormationStatus,
     backups: ScheduledBackups,
+    restores: RestoreWatcher,
     writes: WriteMonitor,
     management: ManagementServer,
     servers: ServerListeners,

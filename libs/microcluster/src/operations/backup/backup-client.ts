@@ -30,6 +30,11 @@ export interface RestoredBackup {
   readonly rows: number;
   /** Describes the rows that were deleted or updated because their member is absent. Omitted if there are none. */
   readonly orphanedRows?: readonly string[];
+  /**
+   * The members to restart, because their application keeps what it has loaded before the restore. Omitted if there are
+   * none.
+   */
+  readonly restartMembers?: readonly string[];
 }
 
 /** What a restore is about to do. */
@@ -38,6 +43,8 @@ export interface RestorePreview {
   readonly droppedTables: readonly string[];
   /** Describes the rows that it deletes or updates because their member is absent. Omitted if there are none. */
   readonly orphanedRows?: readonly string[];
+  /** Other consequences as complete sentences, such as the number of jobs that will run. Omitted if there are none. */
+  readonly notices?: readonly string[];
 }
 
 /** Options for restoring a backup. */
@@ -141,9 +148,16 @@ async function requestPreview(
   const body = createReadStream(file, { highWaterMark: CHUNK_BYTES });
   try {
     const response = await client.request('POST', RESTORE_PREVIEW_PATH, { ...options, body });
-    const { dropped_tables: droppedTables, orphaned_rows: orphanedRows } =
-      restorePreviewSchema.parse(response);
-    return { droppedTables, ...(orphanedRows.length > 0 && { orphanedRows }) };
+    const {
+      dropped_tables: droppedTables,
+      orphaned_rows: orphanedRows,
+      notices,
+    } = restorePreviewSchema.parse(response);
+    return {
+      droppedTables,
+      ...(orphanedRows.length > 0 && { orphanedRows }),
+      ...(notices.length > 0 && { notices }),
+    };
   } finally {
     body.destroy();
   }
@@ -163,8 +177,20 @@ async function sendBackup(
       body: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
     }),
   );
-  const { tables, rows, orphaned_rows: orphanedRows, ...header } = outcome;
-  return { header, tables, rows, ...(orphanedRows.length > 0 && { orphanedRows }) };
+  const {
+    tables,
+    rows,
+    orphaned_rows: orphanedRows,
+    restart_members: restartMembers,
+    ...header
+  } = outcome;
+  return {
+    header,
+    tables,
+    rows,
+    ...(orphanedRows.length > 0 && { orphanedRows }),
+    ...(restartMembers.length > 0 && { restartMembers }),
+  };
 }
 
 /** A raw request's timeout covers only the response headers. `signal` also covers the body and the offline backup. */

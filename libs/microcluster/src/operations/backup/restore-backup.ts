@@ -52,6 +52,8 @@ export interface RestoreOptions {
   readonly features?: readonly Feature[];
   /** Called after the file has been verified, and before the transaction begins. */
   readonly onVerified?: (backup: InspectedBackup) => Promise<void>;
+  /** Writes the record of the restore, in its transaction. */
+  readonly record?: (executor: SqlExecutor) => Promise<void>;
   /** Called before the commit, when the file is no longer needed. */
   readonly onRead?: () => Promise<void>;
 }
@@ -81,7 +83,7 @@ export async function restoreBackup(
   versions: ReleaseVersions,
   update: (engine: SqlEngine, targets: OwnerVersions) => Promise<unknown>,
   signal: AbortSignal,
-  { features: declared = [], onVerified, onRead }: RestoreOptions = {},
+  { features: declared = [], onVerified, record, onRead }: RestoreOptions = {},
 ): Promise<RestoreOutcome> {
   // Verify the whole file first, so that a corrupt file never holds the write lock.
   const backup = await inspectBackup(file, source, sql.name, signal);
@@ -128,6 +130,7 @@ export async function restoreBackup(
     await finishRestore();
     await requireIntegrity(connection, options);
     await new RebuildTable(executor).end();
+    await record?.(executor);
     await onRead?.();
     return { ...written, header, droppedTables: plan.droppedTables, orphanedRows };
   });

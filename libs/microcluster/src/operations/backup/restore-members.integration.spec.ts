@@ -12,7 +12,7 @@ import { splitStatements } from '../../database/sql/sql-splitter.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import { importDatabase } from '../import/import-database.js';
 import { writeTextBackup } from './legacy/text-backup.fixture.js';
-import { previewOrphanedRows } from './preview-orphans.js';
+import { previewContents } from './preview-contents.js';
 import { restoreBackup } from './restore-backup.js';
 import { inspectBackup, previewRestore } from './restore-plan.js';
 import { takeBackup } from './take-backup.js';
@@ -84,13 +84,13 @@ describe.each(ENGINES)('the members of a backup on $name', ({ open }) => {
     await copyFile(file, upload);
     const backup = await inspectBackup(upload, 'It', engine.name, signal);
     const plan = await previewRestore(engine, backup, versions(), signal);
-    const preview = await previewOrphanedRows(engine, upload, backup, plan, signal);
+    const preview = await previewContents(engine, upload, backup, plan, signal);
     const update = async (joined) => {
       const other = await dataSource.onEngine(joined).initialize();
       await migrate(other).finally(() => other.destroy());
     };
     const { orphanedRows } = await restoreBackup(engine, file, 'It', versions(), update, signal);
-    expect(orphanedRows).toEqual(preview);
+    expect(orphanedRows).toEqual(preview.orphanedRows);
     expect(await schema()).toEqual(before);
     return orphanedRows;
   }

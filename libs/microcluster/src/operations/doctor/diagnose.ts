@@ -24,6 +24,7 @@ import {
 import { checkReadiness } from './check-readiness.js';
 import { checkRebuild } from './check-rebuild.js';
 import { checkCopies, checkLinks, checkReplication } from './check-replication.js';
+import { checkRestore } from './check-restore.js';
 import { checkSettings } from './check-settings.js';
 import { checkSplit, isExplainedBySplit } from './check-split.js';
 import { checkStorage } from './check-storage.js';
@@ -62,6 +63,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkFormation,
   checkOpenDatabases,
   checkRebuild,
+  checkRestore,
   checkVirtualAddress,
   checkVersions,
   checkBackups,

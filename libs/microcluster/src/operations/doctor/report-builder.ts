@@ -94,6 +94,7 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   };
   readonly formation: Pick<FormationStatus, 'findings'>;
   readonly backups: { readonly status: BackupStatus[] };
+  readonly restores: { readonly status: MemberReport['pending_restore'] };
   readonly writes: { readonly report: WriteLoadReport | undefined };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
   readonly servers: Pick<ServerListeners, 'closedPublicServers'>;
@@ -166,6 +167,7 @@ export class ReportBuilder {
     const { blockedBy = [] } = status;
     const { listenAddress } = this;
     const { url } = this.deps.management;
+    const pendingRestore = this.deps.restores.status;
     const writeLoad = this.deps.writes.report;
     const { runtime } = this.deps;
     const heldBy = runtime.isOpen ? runtime.opened.sql.stats.connectionsHeldBy : undefined;
@@ -208,6 +210,7 @@ export class ReportBuilder {
       ...(blockedBy.length > 0 && { waiting_for: [...blockedBy] }),
       // Omit the findings without a leader, because every check that uses the database would only repeat that problem.
       ...(findings.length > 0 && database.leader !== '' && { findings }),
+      ...(pendingRestore && { pending_restore: pendingRestore }),
       ...(formation.length > 0 && { formation }),
       ...(settings.length > 0 && { settings }),
       ...(backups.length > 0 && { backups }),

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { backupStatusSchema } from '../../protocol/backup-status.js';
 import { goObject } from '../../protocol/go-object.js';
 import { laggingNodeSchema } from '../../protocol/lagging-node.js';
+import { pendingRestoreSchema } from '../../protocol/restore.js';
 import {
   addressSchema,
   countSchema,
@@ -210,6 +211,8 @@ export const memberReportSchema = goObject({
   /** The members whose upgrade this member is waiting for. */
   waiting_for: z.array(textSchema).optional(),
   findings: z.array(reportedFindingSchema).optional(),
+  /** Absent unless the application may still use data from before a restore. */
+  pending_restore: pendingRestoreSchema.optional(),
   /** What formation waits for, and the problems that it has found. Absent if there are none. */
   formation: z.array(adviceSchema).optional(),
   /** The settings that have no effect. Absent if there are none. */

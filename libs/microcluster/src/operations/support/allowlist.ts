@@ -50,6 +50,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'disk_limit_reached',
   'features',
   'waiting_for',
+  'pending_restore',
   'formation',
   'settings',
   'entity_mismatches',

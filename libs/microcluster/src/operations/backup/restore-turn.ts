@@ -1,0 +1,83 @@
+/** Decides when a member may restart after a restore. It shares the lock of `SCHEMA_UPDATE`, which restarts members too. */
+import { randomUUID } from 'node:crypto';
+import { performance } from '@microcluster/dqlite/internal/timers';
+import { mapWithLimit } from '../../async/concurrency-limiter.js';
+import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import type { Peers } from '../../cluster/peers/peers.js';
+import type { CoreTables } from '../../cluster/records/core-tables.js';
+import { OBSTACLE_TIMEOUT_MS, peerState } from '../../cluster/upgrade/auto-update-lock.js';
+import type { MemberRow } from '../../database/tables/members-table.js';
+import { sameAddress } from '../../protocol/address.js';
+import type { MemberIdentity } from '../../state/member-identity.js';
+import { fetchLagging } from '../doctor/member-summary.js';
+
+export interface RestartTurnDeps {
+  readonly identity: Pick<MemberIdentity, 'name'>;
+  readonly runtime: Pick<MemberRuntime, 'opened'>;
+  readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
+  readonly peers: Pick<Peers, 'with'>;
+}
+
+export class RestartTurn {
+  /** The last turn that another attempt has found, and since when, on the monotonic clock. */
+  private seen: { readonly id: string; readonly since: number } | undefined;
+
+  constructor(private readonly deps: RestartTurnDeps) {}
+
+  /** Tries once to take the turn, which lasts until {@link release}. @returns the obstacle, if there is one */
+  async acquire(signal: AbortSignal): Promise<string | undefined> {
+    const { identity, coreTables, peers } = this.deps;
+    const turn = await coreTables.read(({ updateLock }) => updateLock.read(), { signal });
+    const rows = await coreTables.read(({ members }) => members.list(), { signal });
+    const holder = rows.find(({ name }) => name === turn?.member);
+    if (turn !== undefined && holder !== undefined) {
+      if (this.seen?.id !== turn.id) this.seen = { id: turn.id, since: performance.now() };
+      // Never take over from a member that has stayed down, because this one might not come back either.
+      const isAbandoned =
+        performance.now() - this.seen.since >= OBSTACLE_TIMEOUT_MS &&
+        (await peerState(peers, holder, signal)) === 'ready';
+      if (!isAbandoned) return `it is the turn of ${holder.name}`;
+    }
+    const needed = await this.neededForQuorum(rows, signal);
+    if (needed.length > 0) return `the quorum needs it until ${needed.join(' or ')} is ready`;
+    const next = { id: randomUUID(), member: identity.name };
+    const isTaken = await coreTables.write(({ updateLock }) => updateLock.replace(turn, next), {
+      idempotent: true,
+      signal,
+    });
+    return isTaken ? undefined : 'it is the turn of another member';
+  }
+
+  /** Ends this member's turn, if it has one. */
+  release(signal: AbortSignal): Promise<void> {
+    const { identity, coreTables } = this.deps;
+    const options = { idempotent: true, signal };
+    return coreTables.write(({ updateLock }) => updateLock.release(identity.name), options);
+  }
+
+  /** The members to wait for. There are none if the other voters keep the quorum, or if all other members are ready. */
+  private async neededForQuorum(
+    rows: readonly MemberRow[],
+    signal: AbortSignal,
+  ): Promise<string[]> {
+    const { identity, runtime, peers } = this.deps;
+    const { leader, members } = await runtime.opened.view(signal);
+    if (leader === undefined) return ['a leader'];
+    const lagging = await fetchLagging(peers, leader, signal);
+    const among = (nodes: readonly { address: string }[], row: MemberRow): boolean =>
+      nodes.some(({ address }) => sameAddress(address, row.address));
+    const unready = async (candidates: readonly MemberRow[]): Promise<string[]> => {
+      const states = await mapWithLimit(candidates, (row) => peerState(peers, row, signal));
+      return candidates
+        .filter((row, at) => states[at] !== 'ready' || among(lagging, row))
+        .map(({ name }) => name);
+    };
+    const voters = members.filter(({ role }) => role === 'voter');
+    const others = rows.filter(({ name }) => name !== identity.name);
+    const otherVoters = others.filter((row) => among(voters, row));
+    const down = await unready(otherVoters);
+    if (otherVoters.length - down.length > voters.length / 2) return [];
+    // With fewer than three voters, this member hands its role over to another one, or is the only member.
+    return down.length > 0 ? down : unready(others);
+  }
+}
