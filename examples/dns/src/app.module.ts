@@ -17,6 +17,8 @@ import { ZonesModule } from './zones/zones.module.js';
       version,
       entities: [Zone, RecordSet],
       migrations,
+      // A restore needs no restart, because dnsmasq's watch and the reconcilers load everything again.
+      hooks: { restore() {} },
       servers: {
         api: {
           public: true,
