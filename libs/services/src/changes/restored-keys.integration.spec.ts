@@ -57,6 +57,7 @@ it('runs for removed rows, and for deleted rows whose job or log entry was pendi
   held.resolve();
 
   expect((await logged(member)).map(({ row_key: key }) => key)).toEqual(['2', '3', '4']);
+  await member.command('queue resume', NAME);
   await expect.poll(() => [...seen].toSorted()).toEqual([1, 2, 3, 4]);
 });
 

@@ -212,5 +212,5 @@ it('fences the jobs that run during a restore, and repeats those of the backup',
   await expect.poll(() => seen.map(({ signal }) => signal.aborted)).toEqual([true, true, false]);
   expect(seen[2]).toMatchObject({ data: 'in the backup', attempt: 2 });
   await db.transaction(seen[2].assertHeld);
-  expect([await waiting, events]).toMatchObject([{ code: 'NOT_FOUND' }, []]);
+  expect([await waiting, events]).toMatchObject([{ code: 'NOT_FOUND' }, ['backup-restored']]);
 });
