@@ -148,9 +148,12 @@ it('runs no work until a restore, and then starts every member on the restored d
   expect(ranOn(n2)).toEqual([]);
   expect([...stopped.ran]).toEqual(['setup for a restore saw 0']);
 
-  await control(n1).restore(backup);
+  expect(await control(n1).restore(backup)).not.toHaveProperty('restartMembers');
   await cluster.start(3);
 
+  await expect
+    .poll(() => n1.get(DataSource).query('SELECT * FROM core_pending_restores'), POLL)
+    .toEqual([]);
   const started = ['onModuleInit', 'timer', 'databaseOpen', 'change'].map((it) => `${it} saw 1`);
   for (const member of cluster.members) {
     const expected = member === n1 ? started : [...started, 'start saw 1'];

@@ -3,15 +3,17 @@ import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { MemberIdentity } from '../../state/member-identity.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import type { DaemonState } from '../member/daemon-state.js';
-import type { CoreTables } from './core-tables.js';
+import type { CoreTables, Tables } from './core-tables.js';
 
 const POLL_MS = 1_000;
 /** It covers an election. */
 const READ_TIMEOUT_MS = 5_000;
 
 export interface RebuildDeps {
+  readonly identity: Pick<MemberIdentity, 'name'>;
   readonly lifecycle: Pick<DaemonState, 'onTransition'>;
   readonly coreTables: Pick<CoreTables, 'read' | 'readEarly' | 'write'>;
   readonly hookGate: Pick<LifecycleHookGate, 'isHeld'>;
@@ -19,6 +21,8 @@ export interface RebuildDeps {
 }
 
 export class Rebuild {
+  /** The ID of the restore that was pending for this member before its application could read any data. */
+  restoreAtStart: string | undefined;
   private state: 'unknown' | 'awaits-restore' | 'none' = 'unknown';
   /** Exists while the daemon waits. */
   private onEnd: (() => void) | undefined;
@@ -49,7 +53,7 @@ export class Rebuild {
 
   /** Reads the state during a bootstrap, join or restart. */
   async load(): Promise<void> {
-    const isPending = await this.deps.coreTables.readEarly(({ rebuild }) => rebuild.isPending());
+    const isPending = await this.deps.coreTables.readEarly((tables) => this.read(tables));
     this.state = isPending ? 'awaits-restore' : 'none';
   }
 
@@ -88,16 +92,20 @@ export class Rebuild {
   private async poll(signal: AbortSignal): Promise<number | undefined> {
     if (this.onEnd === undefined) return undefined;
     const options = { signal, deadlineMs: READ_TIMEOUT_MS, direct: true };
-    const isPending = await this.deps.coreTables.read(
-      ({ rebuild }) => rebuild.isPending(),
-      options,
-    );
+    const isPending = await this.deps.coreTables.read((tables) => this.read(tables), options);
     if (isPending) return alignedMs(POLL_MS);
     if (this.awaitsRestore) {
       this.deps.logger.log({ event: 'restore-wait-ended' });
       this.endWait('none');
     }
     return undefined;
+  }
+
+  /** @returns whether the cluster awaits a restore */
+  private async read({ rebuild, restores }: Tables): Promise<boolean> {
+    if (await rebuild.isPending()) return true;
+    this.restoreAtStart = await restores.read(this.deps.identity.name);
+    return false;
   }
 
   private endWait(state: 'unknown' | 'none'): void {

@@ -34,7 +34,6 @@ import type {
 import { localRowMissing } from '../../database/sql/database-errors.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
-import { PendingRestoresTable } from '../../database/tables/pending-restores-table.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
@@ -91,8 +90,6 @@ class ComparisonOutdatedError extends Error {}
 export class UpgradeCoordinator implements MarkedRelease {
   readonly kinds: MarkedRelease['kinds'];
   readonly compatibility: Compatibility;
-  /** The ID of the restore that was pending for this member before its application could read any data. */
-  restoreAtStart: string | undefined;
   private readonly migrator: Migrator;
   private readonly dryRun: UpgradeDryRun;
   private readonly history: ReleaseHistory;
@@ -243,10 +240,6 @@ export class UpgradeCoordinator implements MarkedRelease {
     );
     await this.advanceEpochAfterRecovery();
     await this.history.save();
-    this.restoreAtStart = await this.read(
-      (sql) => new PendingRestoresTable(sql).read(name),
-      signal,
-    );
     await this.application.open();
     if (before !== undefined && isNewer(this.versions, before)) {
       this.onUpgraded(name, before, this.versions);

@@ -62,6 +62,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     features: Features,
   }),
   provide(Rebuild, {
+    identity: MemberIdentity,
     logger: LOGGER,
     lifecycle: DaemonState,
     coreTables: CoreTables,

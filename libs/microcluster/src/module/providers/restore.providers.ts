@@ -7,8 +7,8 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
+import { Rebuild } from '../../cluster/records/rebuild.js';
 import { PendingResponses } from '../../cluster/removal/pending-responses.js';
-import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import { RestoreAnnouncer } from '../../operations/backup/restore-announcer.js';
 import { RestoreWatcher } from '../../operations/backup/restore-watcher.js';
@@ -27,7 +27,7 @@ export const RESTORE_PROVIDERS: Provider[] = [
     peers: Peers,
     bus: ClusterBus,
     hooks: HookRunner,
-    upgrades: UpgradeCoordinator,
+    rebuild: Rebuild,
     application: ApplicationDataSource,
     responses: PendingResponses,
   }),

@@ -14,8 +14,8 @@ import { runHookWithTimeout } from '../../cluster/hooks/hook-timeout.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
+import type { Rebuild } from '../../cluster/records/rebuild.js';
 import type { PendingResponses } from '../../cluster/removal/pending-responses.js';
-import type { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import type { PendingRestore } from '../../protocol/restore.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -33,7 +33,7 @@ export interface RestoreWatcherDeps extends RestartTurnDeps {
   readonly peers: Pick<Peers, 'with' | 'others'>;
   readonly bus: Pick<ClusterBus, 'on'>;
   readonly hooks: Pick<HookRunner, 'run' | 'hasApplicationHook'>;
-  readonly upgrades: Pick<UpgradeCoordinator, 'restoreAtStart'>;
+  readonly rebuild: Pick<Rebuild, 'awaitsRestore' | 'restoreAtStart'>;
   readonly application: Pick<ApplicationDataSource, 'clearQueryCache'>;
   readonly responses: Pick<PendingResponses, 'wait'>;
 }
@@ -107,18 +107,18 @@ export class RestoreWatcher {
   }
 
   private needsRestart(id: string): boolean {
-    const { args, hooks, upgrades } = this.deps;
-    if (args.witness || id === upgrades.restoreAtStart) return false;
+    const { args, hooks, rebuild } = this.deps;
+    if (args.witness || rebuild.awaitsRestore || id === rebuild.restoreAtStart) return false;
     const hasFailed = this.progress?.id === id && this.progress.hooks === 'failed';
     return hasFailed || !hooks.hasApplicationHook('restore');
   }
 
   private async round(signal: AbortSignal): Promise<number | void> {
-    const { daemon, identity, coreTables, upgrades } = this.deps;
-    if (!daemon.isReady) return STARTING_MS;
+    const { daemon, identity, coreTables, rebuild } = this.deps;
+    if (!daemon.isReady || rebuild.awaitsRestore) return STARTING_MS;
     const found = await this.findNewRestore(signal);
     if (found !== undefined) {
-      if (found === upgrades.restoreAtStart) await this.turn.release(signal);
+      if (found === rebuild.restoreAtStart) await this.turn.release(signal);
       this.progress = { id: found, hooks: 'due', retryAt: 0 };
     }
     const { progress } = this;
