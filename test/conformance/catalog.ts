@@ -211,6 +211,7 @@ export const catalog: readonly Row[] = [
     reached: { closed: { status: 404 }, open: { status: 404 } },
   }),
   row('GET',    '/core/control/backups',                  local,    true,  false, { reached: { closed: ok, open: ok } }),
+  row('POST',   '/core/1.0/rebuild/start-empty',           internal, false, false, { reached: { open: { status: 409 } } }),
   row('GET',    '/core/control/backups/stored',           local,    true,  false, { reached: { closed: ok, open: ok } }),
   row('POST',   '/core/control/backups/stored',           local,    false, false, { reached: { open: { status: 400 } } }),
   row('GET',    '/core/control/backups/file',             local,    true,  false, { reached: { closed: { status: 404 }, open: { status: 404 } } }),

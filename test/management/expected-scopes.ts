@@ -72,7 +72,11 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/control/backups/stored',
   ],
   'backup:settings': ['PATCH /core/control/backups/settings', 'POST /core/control/backups/test'],
-  restore: ['POST /core/control/restore', 'POST /core/control/restore-preview'],
+  restore: [
+    'POST /core/1.0/rebuild/start-empty',
+    'POST /core/control/restore',
+    'POST /core/control/restore-preview',
+  ],
   members: [
     'DELETE /core/1.0/cluster/{name}',
     'DELETE /core/1.0/tokens/{name}',

@@ -57,10 +57,11 @@ it("restores another member's backup, and undoes that", async () => {
   const [{ location }] = (await call(c3, 'POST', STORED)).backups;
   await c1.control('sql', "UPDATE notes SET text = 'new'");
 
-  const { metadata } = await restore(c1, location);
+  const { err } = await c1.tryControl('restore', location, '--yes');
   expect(await notes()).toBe('old');
 
-  expect(await restore(c2, metadata.undo_location)).toMatchObject({ status: 200 });
+  const [, undo] = /To undo this, restore (\S+)/.exec(err) ?? [];
+  expect(await restore(c2, undo)).toMatchObject({ status: 200 });
   expect(await notes()).toBe('new');
 });
 

@@ -8,7 +8,8 @@ import { appOf, parseResponse, request } from '../connection.js';
 import { isoSeconds } from '../output/iso-seconds.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
-import { describeBackup, selectBackup, type SourceFlags } from './stored-backups.js';
+import { selectBackup, type SourceFlags } from './backup-location.js';
+import { describeBackup } from './stored-backups.js';
 
 const selfSchema = rawFields(serverSchema, ['name', 'address']);
 
@@ -25,7 +26,7 @@ export async function backUp(
     );
   if (/^s3:/i.test(file)) {
     throw new Error(
-      'Only scheduled backups go to S3. Pass a file name, or set MICROCLUSTER_BACKUP_S3_URL for the daemon',
+      'Cannot write a backup to an S3 URL. Pass a file name, or run "backups take" to store one in the cluster\'s destination',
     );
   }
   if (existsSync(file)) {
@@ -71,6 +72,9 @@ export async function restore(
   const orphans = describeOrphans(restored.orphanedRows);
   if (orphans !== previewed) terminal.err(orphans);
   terminal.out(`Restored ${restored.rows} rows in ${restored.tables} tables\n`);
+  const { undoLocation, undoFailure } = restored;
+  if (undoLocation !== undefined) terminal.err(`To undo this, restore ${visible(undoLocation)}\n`);
+  if (undoFailure !== undefined) terminal.err(`Warning: ${visible(undoFailure)}\n`);
   if (restored.restartMembers !== undefined) {
     const names = escapeControls(restored.restartMembers.join(', '));
     terminal.err(

@@ -21,8 +21,6 @@ import {
   type SourceFlags,
 } from './backup-location.js';
 
-export { selectBackup, type SourceFlags };
-
 /** Prints the location of each new backup, even if another destination has failed. */
 export async function take(settings: Settings): Promise<void> {
   const response = await withProgress(settings, 'Taking the backup', () =>

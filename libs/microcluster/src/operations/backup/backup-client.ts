@@ -35,6 +35,10 @@ export interface RestoredBackup {
    * none.
    */
   readonly restartMembers?: readonly string[];
+  /** The automatic backup of the replaced data. Restore it to undo this restore. Omitted if none was taken. */
+  readonly undoLocation?: string;
+  /** Why that backup was skipped. Omitted if it was taken, or if automatic backups are off. */
+  readonly undoFailure?: string;
 }
 
 /** What a restore is about to do. */
@@ -182,6 +186,8 @@ async function sendBackup(
     rows,
     orphaned_rows: orphanedRows,
     restart_members: restartMembers,
+    undo_location: undoLocation,
+    undo_failure: undoFailure,
     ...header
   } = outcome;
   return {
@@ -190,6 +196,8 @@ async function sendBackup(
     rows,
     ...(orphanedRows.length > 0 && { orphanedRows }),
     ...(restartMembers.length > 0 && { restartMembers }),
+    ...(undoLocation !== null && { undoLocation }),
+    ...(undoFailure !== null && { undoFailure }),
   };
 }
 
