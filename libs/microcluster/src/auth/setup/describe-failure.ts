@@ -6,7 +6,7 @@ import { fillTemplate } from '../../errors/template.js';
 
 /** Tables, Go types, commands, flags and variables. */
 const INTERNAL =
-  /\bcore_\w|\bCore[A-Z]|SQLITE_|MICROCLUSTER_|\s--[a-z]|\b(?:microctl|tokens add|timedatectl|ch(?:own|mod|attr)|dmesg|(?:df|mount) -)/;
+  /\bcore_\w|\bCore[A-Z]|SQLITE_|MICROCLUSTER_|\s--[a-z]|\b(?:microctl|systemctl|tokens add|timedatectl|ch(?:own|mod|attr)|dmesg|(?:df|mount) -)/;
 
 /**
  * Returns the catalog's wording for the error's own reason. The reason of a cause does not count, because it may belong
