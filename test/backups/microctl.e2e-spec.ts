@@ -117,7 +117,7 @@ describe.skipIf(!weed || !age)('microctl backups', () => {
     expect(await local(['backups', 'set', ...flags])).toMatchObject(failure(error));
   });
 
-  it("takes a backup, and lists this machine's by path and the others by member", async () => {
+  it('takes a backup, and lists the backups of all members', async () => {
     onSecond = (await cluster.member(2).control('backups', 'take')).trim();
     expect(onSecond).toMatch(/^member:\/\/c2\/.*-manual\.mcb$/);
     const onFirst = outOf(await remote(['backups', 'take'], 'backup'));
@@ -126,7 +126,7 @@ describe.skipIf(!weed || !age)('microctl backups', () => {
     const here = manual(await local(['backups', 'list', '-f', 'json']));
     expect(here.find(({ member }) => member === 'c2')?.location).toBe(onSecond);
     const own = here.find(({ member }) => member === 'c1');
-    expect((await stat(own?.location ?? '')).size).toBe(own?.size);
+    expect(own?.location).toMatch(/^member:\/\/c1\//);
     const there = manual(await remote(['backups', 'list', '-f', 'json']));
     expect(there.map(({ location }) => location).toSorted()).toEqual([onFirst, onSecond]);
     expect(await remote(['backups', 'list'], 'status')).toMatchObject(failure('scope'));
@@ -138,6 +138,7 @@ describe.skipIf(!weed || !age)('microctl backups', () => {
     const newest = outOf(await local(['backups', 'take']));
     await setNote('lost');
     expect((await remote(['restore', '--latest', '--yes'])).err).toContain(`Using ${newest}`);
+    expect((await local(['restore', '--latest', '--yes'])).err).toContain(`Using ${newest}`);
     expect(await note()).toContain('second');
     await new Microcluster(cluster.member(1).stateDir).restore(onSecond);
     expect(await note()).toContain('first');

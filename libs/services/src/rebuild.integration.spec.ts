@@ -148,12 +148,13 @@ it('runs no work until a restore, and then starts every member on the restored d
   expect(ranOn(n2)).toEqual([]);
   expect([...stopped.ran]).toEqual(['setup for a restore saw 0']);
 
-  expect(await control(n1).restore(backup)).not.toHaveProperty('restartMembers');
+  // The bootstrap hook of n1 has seen the empty database, whereas n2 has restarted since its join.
+  expect(await control(n1).restore(backup)).toMatchObject({ restartMembers: [n1.name] });
   await cluster.start(3);
 
   await expect
-    .poll(() => n1.get(DataSource).query('SELECT * FROM core_pending_restores'), POLL)
-    .toEqual([]);
+    .poll(() => n1.get(DataSource).query('SELECT member_id FROM core_pending_restores'), POLL)
+    .toEqual([{ member_id: 1 }]);
   const started = ['onModuleInit', 'timer', 'databaseOpen', 'change'].map((it) => `${it} saw 1`);
   for (const member of cluster.members) {
     const expected = member === n1 ? started : [...started, 'start saw 1'];

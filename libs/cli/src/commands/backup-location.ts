@@ -6,7 +6,13 @@ import {
   type DaemonBackupSettings,
   type StorageOptions,
 } from '@microcluster/nest/client';
-import { MEMBER_SCHEME, type DaemonOption } from '@microcluster/nest/internal/backups';
+import {
+  clusterBackupsSchema,
+  explainMissingRoute,
+  STORED_BACKUPS_PATH,
+  MEMBER_SCHEME,
+  type DaemonOption,
+} from '@microcluster/nest/internal/backups';
 import { rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
 import { appOf, parseResponse, request } from '../connection.js';
 import type { Settings } from '../settings.js';
@@ -45,7 +51,7 @@ export async function selectBackup(
   const needsDefaults = named === undefined || bucketOf(named) !== undefined;
   const daemon = needsDefaults ? await daemonSettings(settings, named) : undefined;
   const source =
-    named ?? destinationsOf(settings, daemon)[0] ?? (await ownMember(settings, daemon));
+    named ?? destinationsOf(settings, daemon)[0] ?? (await newestMember(settings, daemon));
   return {
     source,
     options: {
@@ -133,13 +139,16 @@ export async function memberName(settings: Settings): Promise<string> {
   return parseResponse(rawFields(serverSchema, ['name']), 'GET /core/1.0', response).name;
 }
 
-/** The location of all backups on the daemon's member. */
-async function ownMember(
+/** The member with the newest backup, which need not be this one: only voters take automatic backups. */
+async function newestMember(
   settings: Settings,
   daemon: DaemonBackupSettings | undefined,
 ): Promise<string> {
   if ((daemon?.automatic ?? daemon?.directory) === undefined) throw missingLocation(daemon);
-  return MEMBER_SCHEME + (await memberName(settings));
+  const response = await request(settings, 'GET', STORED_BACKUPS_PATH).catch(explainMissingRoute);
+  const { backups } = parseResponse(clusterBackupsSchema, `GET ${STORED_BACKUPS_PATH}`, response);
+  const newest = backups.find(({ member, reason }) => member !== null && reason !== 'restore');
+  return MEMBER_SCHEME + (newest?.member ?? (await memberName(settings)));
 }
 
 function hasDaemon({ stateDir, remote }: Settings): boolean {

@@ -79,7 +79,7 @@ async function listCluster(settings: Settings, format: Format): Promise<void> {
   const {
     backups,
     failures,
-    s3_failed: hasS3Failed,
+    own_failed: hasOwnFailed,
   } = parseResponse(clusterBackupsSchema, what, response);
   const local = settings.remote === undefined ? await memberName(settings) : undefined;
   // S3 and then this machine's directory come last, because scripts for 0.6 take the last row as their newest backup.
@@ -89,7 +89,7 @@ async function listCluster(settings: Settings, format: Format): Promise<void> {
     .toReversed()
     .toSorted((a, b) => rank(a) - rank(b))
     .map((backup) => ({
-      location: (backup.member === local ? backup.path : null) ?? backup.location,
+      location: (rank(backup) === 2 ? backup.path : null) ?? backup.location,
       time: new Date(backup.time),
       owner: backup.owner,
       size: backup.size,
@@ -100,8 +100,8 @@ async function listCluster(settings: Settings, format: Format): Promise<void> {
   const own = backups.find((backup) => backup.destination === 's3' && !backup.other_cluster);
   await print(settings, format, listed, own?.owner, ['member', 'reason']);
   for (const failure of failures) settings.terminal.err(`Warning: ${visible(failure)}\n`);
-  // A script would otherwise take a member's backup for the newest in S3.
-  if (hasS3Failed === true) throw new Error('The list lacks the backups in S3');
+  // A script would otherwise take another backup for the newest in that destination.
+  if (hasOwnFailed === true) throw new Error("The list lacks one of this member's destinations");
 }
 
 function print(

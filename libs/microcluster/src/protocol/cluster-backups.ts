@@ -106,8 +106,8 @@ export const clusterBackupsSchema = z.object({
   backups: z.array(clusterBackupSchema),
   /** A sentence for each member or destination that could not be listed, or could not store the backup. */
   failures: z.array(z.string()),
-  /** Whether one of the failures is that of the listing of S3. */
-  s3_failed: z.boolean().optional(),
+  /** Whether the serving member could not list one of its own destinations, as opposed to another member's. */
+  own_failed: z.boolean().optional(),
 });
 export type ClusterBackups = z.output<typeof clusterBackupsSchema>;
 

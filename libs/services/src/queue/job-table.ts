@@ -1,6 +1,7 @@
 /** The statements that inspect and manage jobs. */
 import { Injectable } from '@nestjs/common';
 import { checkedNow, NOW, ServiceDatabase, type Parameter } from '../common/service-database.js';
+import { FORGET_OLDEST, REMEMBER_JOBS } from './deleted-jobs.js';
 import { CANCELED } from './job-handler.js';
 import {
   DETAIL_COLUMNS,
@@ -151,7 +152,9 @@ export class JobTable {
   }
 
   retryFailed(name: string): Promise<number> {
-    return this.changeAll(`${RETRY} AND canceled IS NULL AND`, name, 'failed');
+    return this.changeAll(name, 'failed', (condition, ...parameters) =>
+      this.change(`${RETRY} AND canceled IS NULL AND ${condition}`, ...parameters),
+    );
   }
 
   async endDelay(id: string): Promise<boolean> {
@@ -160,21 +163,28 @@ export class JobTable {
   }
 
   async remove(id: string): Promise<boolean> {
-    return (
-      (await this.change(`DELETE FROM cluster_jobs WHERE id = ? AND state <> 'active'`, id)) === 1
-    );
+    return (await this.delete(`id = ? AND state <> 'active'`, id)) === 1;
   }
 
   clear(name: string, state: Exclude<JobState, 'active'>): Promise<number> {
-    return this.changeAll('DELETE FROM cluster_jobs WHERE', name, state);
+    return this.changeAll(name, state, (...which) => this.delete(...which));
   }
 
-  /**
-   * Changes the current jobs of one name and state in batches. It lists them first, so that it ends even if more arrive.
-   *
-   * @param statement lacks its last condition
-   */
-  private async changeAll(statement: string, name: string, state: JobState): Promise<number> {
+  private async delete(condition: string, ...parameters: Parameter[]): Promise<number> {
+    // Ignore the error, because a full database accepts only the delete. Any other error also fails the delete.
+    const remembered = await this.change(`${REMEMBER_JOBS} ${condition}`, ...parameters).catch(
+      () => 0,
+    );
+    if (remembered > 0) await this.change(FORGET_OLDEST);
+    return this.change(`DELETE FROM cluster_jobs WHERE ${condition}`, ...parameters);
+  }
+
+  /** Changes the current jobs of one name and state in batches. It lists them first, so that it ends even if more arrive. */
+  private async changeAll(
+    name: string,
+    state: JobState,
+    change: (condition: string, ...parameters: Parameter[]) => Promise<number>,
+  ): Promise<number> {
     const which = [name, JSON.stringify(storedStates(state))];
     const jobs = await this.database.query<{ number: number }>(
       `SELECT number FROM cluster_jobs WHERE ${isJobOf('?1')} AND state IN (SELECT value FROM json_each(?2))`,
@@ -183,8 +193,8 @@ export class JobTable {
     let count = 0;
     for (let at = 0; at < jobs.length; at += BATCH_SIZE) {
       // The unary plus keeps SQLite from scanning the index on the state.
-      count += await this.change(
-        `${statement} ${jobNameIn('name')} = ? AND +state IN (SELECT value FROM json_each(?)) AND number IN (SELECT value FROM json_each(?))`,
+      count += await change(
+        `${jobNameIn('name')} = ? AND +state IN (SELECT value FROM json_each(?)) AND number IN (SELECT value FROM json_each(?))`,
         ...which,
         JSON.stringify(jobs.slice(at, at + BATCH_SIZE).map(({ number }) => number)),
       );

@@ -1,37 +1,26 @@
 /** The identities that jobs are bound to. Unlike a name or a row ID, no other machine ever gets one. See DESIGN.md. */
 import { randomBytes } from 'node:crypto';
-import { ClusterState, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
+import { ClusterState, type SchemaUpdate } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { identityIn, isBound } from './stored-names.js';
 
-const TABLE = 'cluster_job_members';
+export const IDENTITIES = 'cluster_job_members';
 
-const createIdentities: SchemaUpdate = async (sql) => {
-  await sql.execute(`CREATE TABLE ${TABLE} (
+export const createIdentities: SchemaUpdate = async (sql) => {
+  await sql.execute(`CREATE TABLE ${IDENTITIES} (
   member_id INTEGER PRIMARY KEY,
   identity  TEXT    NOT NULL UNIQUE
 )`);
 };
 
-/** An identity is valid only in the cluster that has created it, so neither a restore nor an import may copy one. */
-export const IDENTITIES_FEATURE: FeatureOptions = {
-  name: 'queue-members',
-  migrations: [createIdentities],
-  restore: 'keep',
-  excludeFromBackup: [TABLE],
-  async afterImport(sql, tables) {
-    if (tables.includes(TABLE)) await sql.execute(`DELETE FROM ${TABLE}`);
-  },
-};
-
-const CURRENT = `${TABLE} JOIN core_cluster_members AS member ON member.id = member_id`;
+const CURRENT = `${IDENTITIES} JOIN core_cluster_members AS member ON member.id = member_id`;
 
 /** The identity of the member with this row ID, or NULL if no job has been bound to it yet. */
 export function identityOf(memberId: string): string {
-  return `(SELECT identity FROM ${TABLE} WHERE member_id = ${memberId})`;
+  return `(SELECT identity FROM ${IDENTITIES} WHERE member_id = ${memberId})`;
 }
 
 /** Whether a stored name is bound to a machine that is not a member. That never becomes false again. */
@@ -40,10 +29,10 @@ export function isOrphaned(stored: string): string {
 }
 
 /** The identities of removed members. */
-export const OBSOLETE_IDENTITIES = `${TABLE} WHERE member_id NOT IN (SELECT id FROM core_cluster_members)`;
+export const OBSOLETE_IDENTITIES = `${IDENTITIES} WHERE member_id NOT IN (SELECT id FROM core_cluster_members)`;
 
 const NAMED = 'name IN (SELECT value FROM json_each(?1))';
-const CREATE = `INSERT OR IGNORE INTO ${TABLE} SELECT id, name || '/' || ?2 FROM core_cluster_members WHERE ${NAMED}`;
+const CREATE = `INSERT OR IGNORE INTO ${IDENTITIES} SELECT id, name || '/' || ?2 FROM core_cluster_members WHERE ${NAMED}`;
 const READ = `SELECT name, identity FROM ${CURRENT} WHERE ${NAMED}`;
 
 @Injectable()

@@ -1,7 +1,8 @@
 /** The queue's tables and their migrations. See DESIGN.md. */
 import { expand, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
+import { createDeletedJobs, DELETED_JOBS } from './deleted-jobs.js';
 import { KEPT_SINCE } from './job-schema.js';
-import { IDENTITIES_FEATURE } from './member-identities.js';
+import { createIdentities, IDENTITIES } from './member-identities.js';
 import { beforeRestore, restoreNotices } from './restored-jobs.js';
 
 const createJobs: SchemaUpdate = async (sql) => {
@@ -105,5 +106,14 @@ export const QUEUE_FEATURES: readonly FeatureOptions[] = [
     beforeRestore,
     restoreNotices,
   },
-  IDENTITIES_FEATURE,
+  // What a restore keeps. An identity is valid only in the cluster that has created it, so an import may not copy one either.
+  {
+    name: 'queue-members',
+    migrations: [createIdentities, expand(createDeletedJobs)],
+    restore: 'keep',
+    excludeFromBackup: [IDENTITIES, DELETED_JOBS],
+    async afterImport(sql, tables) {
+      if (tables.includes(IDENTITIES)) await sql.execute(`DELETE FROM ${IDENTITIES}`);
+    },
+  },
 ];

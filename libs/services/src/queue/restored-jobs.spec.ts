@@ -53,6 +53,27 @@ it('does not run the jobs that were canceled after the backup', async () => {
   expect(data()).toEqual(['active', 'kept']);
 });
 
+it('does not run the jobs that were deleted after the backup, even after another restore', async () => {
+  const member = await start();
+  const { queue, admin } = member;
+  const earlier = await member.backUp();
+  const names = ['removed', 'cleared', 'canceled', 'canceled-and-removed', 'kept'];
+  const jobs = await queue.addMany(names.map((name) => ({ name })));
+  const backup = await member.backUp();
+  await queue.remove(jobs[0].id);
+  await queue.clear('cleared', 'waiting');
+  for (const { id } of jobs.slice(2, 4)) await queue.cancel(id);
+  await queue.remove(jobs[3].id);
+  await admin().restore(earlier);
+
+  expect(await noticesOf(member, backup)).toEqual([
+    '1 job in the backup will run after the restore.',
+  ]);
+
+  const unfinished = await member.sql('SELECT name FROM cluster_jobs WHERE finished_at IS NULL');
+  expect(unfinished).toEqual([{ name: 'kept' }]);
+});
+
 it('says in the preview how many jobs will run', async () => {
   const member = await start();
   const { queue } = member;

@@ -1,9 +1,10 @@
 /**
- * Carries over a restore what must not be reverted: pauses, cancellations, and the attempts that jobs have used. A restore
+ * Carries over a restore what must not be reverted: pauses, cancellations, deletions, and the attempts that jobs have used. A restore
  * would otherwise repeat a job with `attempts: 1`.
  */
 import type { SqlExecutor } from '@microcluster/nest';
 import { NOW } from '../common/service-database.js';
+import { DELETED_JOBS, FORGET_OLDEST } from './deleted-jobs.js';
 import { CANCELED } from './job-handler.js';
 import { cancelAssignments, IS_RECONCILER_JOB, jsonRows } from './job-schema.js';
 import { isOrphaned } from './member-identities.js';
@@ -29,6 +30,7 @@ export async function beforeRestore(sql: SqlExecutor): Promise<() => Promise<voi
     `CREATE TABLE ${KNOWN} (id TEXT PRIMARY KEY, attempts INTEGER, canceled INTEGER) WITHOUT ROWID`,
   );
   await sql.execute(`INSERT INTO ${KNOWN} SELECT id, attempts, canceled FROM cluster_jobs`);
+  await sql.execute(`DELETE FROM ${DELETED_JOBS} WHERE id IN (SELECT id FROM ${KNOWN})`);
   await sql.execute(`CREATE TABLE ${PAUSED} AS SELECT name FROM cluster_paused_queues`);
   return async () => {
     const used = usedAttempts(KNOWN);
@@ -36,9 +38,14 @@ export async function beforeRestore(sql: SqlExecutor): Promise<() => Promise<voi
       WHERE finished_at IS NULL AND attempts < ${used} AND (${IS_RECONCILER_JOB}) IS NOT true`);
     await sql.execute(
       `UPDATE cluster_jobs AS job SET ${cancelAssignments('?', NOW)}
-        WHERE finished_at IS NULL AND id IN (SELECT id FROM ${KNOWN} WHERE canceled)`,
+        WHERE finished_at IS NULL AND id IN (SELECT id FROM ${KNOWN} WHERE canceled UNION SELECT id FROM ${DELETED_JOBS})`,
       [CANCELED],
     );
+    // A later restore can bring back a canceled job that this backup lacks.
+    await sql.execute(
+      `INSERT INTO ${DELETED_JOBS} (id) SELECT id FROM ${KNOWN} WHERE canceled AND id NOT IN (SELECT id FROM cluster_jobs)`,
+    );
+    await sql.execute(FORGET_OLDEST);
     await sql.execute(`INSERT OR IGNORE INTO cluster_paused_queues SELECT name FROM ${PAUSED}`);
     for (const table of [KNOWN, PAUSED]) await sql.execute(`DROP TABLE ${table}`);
   };
@@ -49,7 +56,8 @@ const COUNT_RUNNABLE = `SELECT count(*) AS jobs, total(${jobNameIn('job.name')} 
     SELECT name FROM cluster_paused_queues UNION SELECT value FROM json_each(?2))) AS paused
   FROM ${jsonRows('?1', 'id', 'name', 'attempts', 'max_attempts', 'run_at')} AS job
     LEFT JOIN cluster_jobs AS known ON known.id = job.id
-  WHERE known.canceled IS NULL AND NOT ${isOrphaned('job.name')} AND (${IS_RECONCILER_JOB}) IS NOT true
+  WHERE known.canceled IS NULL AND (known.id IS NOT NULL OR job.id NOT IN (SELECT id FROM ${DELETED_JOBS}))
+    AND NOT ${isOrphaned('job.name')} AND (${IS_RECONCILER_JOB}) IS NOT true
     AND (max(job.attempts, ${usedAttempts('cluster_jobs')}) >= coalesce(job.max_attempts, known.max_attempts)) IS NOT true`;
 
 export async function restoreNotices(backup: Reader, cluster: Reader): Promise<string[]> {

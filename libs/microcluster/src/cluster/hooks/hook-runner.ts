@@ -28,6 +28,9 @@ const STARTS_BACKGROUND_WORK = new Set<HookName>(['start', 'databaseOpen']);
  */
 @Injectable()
 export class HookRunner {
+  /** Whether a hook has run with the database open, and so may have kept some of its data. @internal */
+  hasSharedData = false;
+
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly modules: ModuleRef,
@@ -57,6 +60,7 @@ export class HookRunner {
     const inTrace = span && trace.setSpan(ROOT_CONTEXT, span);
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
+      if (name !== 'preInit' && name !== 'start') this.hasSharedData = true;
       const call = async (): Promise<void> => hook({ signal: context.signal, state }, ...details);
       const run = (): Promise<void> =>
         this.running.track(name, () => this.hookGate.runWithPriority(call));

@@ -4,6 +4,7 @@ import { alignedMs } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import type { HookRunner } from '../hooks/hook-runner.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import type { DaemonState } from '../member/daemon-state.js';
 import type { CoreTables, Tables } from './core-tables.js';
@@ -17,6 +18,7 @@ export interface RebuildDeps {
   readonly lifecycle: Pick<DaemonState, 'onTransition'>;
   readonly coreTables: Pick<CoreTables, 'read' | 'readEarly' | 'write'>;
   readonly hookGate: Pick<LifecycleHookGate, 'isHeld'>;
+  readonly hooks: Pick<HookRunner, 'hasSharedData'>;
   readonly logger: Pick<EventLogger, 'log'>;
 }
 
@@ -24,6 +26,8 @@ export class Rebuild {
   /** The ID of the restore that was pending for this member before its application could read any data. */
   restoreAtStart: string | undefined;
   private state: 'unknown' | 'awaits-restore' | 'none' = 'unknown';
+  /** A reset does not end the process, so the application may still have the data of an earlier cluster. */
+  private hasServedCluster = false;
   /** Exists while the daemon waits. */
   private onEnd: (() => void) | undefined;
   private readonly loop = new BackgroundLoop({
@@ -36,6 +40,7 @@ export class Rebuild {
   constructor(private readonly deps: RebuildDeps) {
     deps.hookGate.isHeld = () => this.isPending;
     deps.lifecycle.onTransition(({ name }) => {
+      if (name === 'resetting' && !this.isPending) this.hasServedCluster = true;
       if (name === 'not-initialised') this.endWait('unknown');
       if (name === 'stopping') void this.loop.stop();
     });
@@ -104,7 +109,9 @@ export class Rebuild {
   /** @returns whether the cluster awaits a restore */
   private async read({ rebuild, restores }: Tables): Promise<boolean> {
     if (await rebuild.isPending()) return true;
-    this.restoreAtStart = await restores.read(this.deps.identity.name);
+    const { identity, hooks } = this.deps;
+    const isFresh = !this.hasServedCluster && !hooks.hasSharedData;
+    if (isFresh) this.restoreAtStart = await restores.read(identity.name);
     return false;
   }
 

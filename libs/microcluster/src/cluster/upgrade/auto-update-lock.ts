@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
+import { PendingRestoresTable } from '../../database/tables/pending-restores-table.js';
 import { UpdateLockTable } from '../../database/tables/update-lock-table.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { sameAddress } from '../../protocol/address.js';
@@ -55,7 +56,12 @@ export class AutoUpdateLock {
     const { databasePath } = this.deps;
     const served = (await newestServed.read(databasePath)) ?? 0;
     if (version > served) await newestServed.write(databasePath, version);
-    await this.release(signal);
+    const { identity, transaction } = this.deps;
+    await transaction(async (executor) => {
+      // After a restore, the turn lasts until the application has started too.
+      if ((await new PendingRestoresTable(executor).read(identity.name)) === undefined)
+        await new UpdateLockTable(executor).release(identity.name);
+    }, signal);
   }
 
   /**

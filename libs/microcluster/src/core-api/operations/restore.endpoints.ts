@@ -52,6 +52,8 @@ import { withScratchDirectory } from '../../state/wipe.js';
 
 const QUERY_DOC = {
   ...DATA_SIZE_DOC,
+  source:
+    'The file name of the upload. An automatic backup with this name is not deleted for space meanwhile.',
   location: `A stored backup to use instead of the request body. An encrypted backup needs the header ${BACKUP_KEY_HEADER}.`,
 };
 
@@ -151,7 +153,9 @@ export class RestoreEndpoints {
     work: (file: string, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { bodyStream, headers, query, signal } = request;
-    using _pin = this.runtime.opened.backupSpace?.pin(path.basename(query.get('location') ?? ''));
+    using _pin = this.runtime.opened.backupSpace?.pin(
+      path.basename(query.get('location') ?? query.get('source') ?? ''),
+    );
     try {
       const combined = anySignal(signal, this.daemon.drained);
       // A browser states only the length. A version 1 backup is larger than its pages, but never this large.

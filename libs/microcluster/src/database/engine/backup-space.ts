@@ -8,6 +8,7 @@ import { readdir, rm, stat, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
 import { readSpace, sharesSpace } from '@microcluster/dqlite/internal/file-system';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
@@ -15,6 +16,7 @@ import { enoughFrom, reserveOf, type DiskSpace } from './decide-space.js';
 import { bytesOn, yieldingFiles } from './yielding-files.js';
 
 const MIB = 2 ** 20;
+const DAY_MS = 24 * 3_600_000;
 /** A node allocates a whole segment at once. */
 const SEGMENT_BYTES = 8 * MIB;
 /** The most that the automatic backups take of the file system. */
@@ -189,8 +191,7 @@ export class BackupSpace {
     const names = await readdir(automatic).catch(() => undefined);
     this.competing = 0;
     if (names === undefined) return { files: [], stored: 0, usable: 0, budget: 0 };
-    // The names begin with the time.
-    for (const name of names.filter((it) => BACKUP_NAME.test(it)).toSorted()) {
+    for (const name of oldestFirst(names.filter((it) => BACKUP_NAME.test(it)))) {
       const file = path.join(automatic, name);
       const status = await stat(file).catch(() => undefined);
       if (status !== undefined) all.push({ file, size: status.size });
@@ -222,6 +223,12 @@ export class BackupSpace {
 /** The directory of a member's automatic backups. */
 export function automaticBackupsIn(stateDir: string): string {
   return path.join(stateDir, STATE_LAYOUT.automaticBackups.name);
+}
+
+/** The names begin with the time. Those of a later day predate a backward clock change, so they count as the oldest. */
+function oldestFirst(names: readonly string[]): string[] {
+  const limit = `backup-${new Date(currentDate().getTime() + DAY_MS).toISOString()}`;
+  return names.toSorted().toSorted((a, b) => Number(b > limit) - Number(a > limit));
 }
 
 function budgetOf({ size }: DiskSpace, spare: number): number {

@@ -67,6 +67,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     lifecycle: DaemonState,
     coreTables: CoreTables,
     hookGate: LifecycleHookGate,
+    hooks: HookRunner,
   }),
   ClusterClock,
   provide(

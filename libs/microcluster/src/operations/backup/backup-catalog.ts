@@ -101,7 +101,10 @@ export class BackupCatalog {
         ? it.answer
         : failed(`The backups of ${it.member.name} are not listed: ${describeFailure(it.error)}`),
     );
-    return { ...merged([local, ...others, inS3]), s3_failed: inS3.failures.length > 0 };
+    return {
+      ...merged([local, ...others, inS3]),
+      own_failed: local.failures.length + inS3.failures.length > 0,
+    };
   }
 
   /** `undefined` for a file that is not a backup. */

@@ -3,6 +3,7 @@
  * otherwise.
  */
 import { createReadStream } from 'node:fs';
+import path from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { startDeadline, type RawReply, type RequestOptions } from '../../client/exchange.js';
@@ -126,7 +127,8 @@ export async function restoreFrom(
   const { onVerified, onPreview, signal, timeoutMs = 0 } = options;
   const limits = { timeoutMs, ...(signal && { signal }) };
   return withPlainBackup(source, { ...options, daemon: client }, async (backup) => {
-    const request = { ...limits, query: await dataSizeQuery(backup.file) };
+    const query = { ...(await dataSizeQuery(backup.file)), source: path.basename(backup.location) };
+    const request = { ...limits, query };
     // The daemon verifies the file too, so without a callback there is no reason to read it twice.
     await onVerified?.(await checkBackup(backup, signal));
     await onPreview?.(await requestPreview(client, backup.file, request));

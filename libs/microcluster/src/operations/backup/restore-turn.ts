@@ -30,7 +30,8 @@ export class RestartTurn {
     const turn = await coreTables.read(({ updateLock }) => updateLock.read(), { signal });
     const rows = await coreTables.read(({ members }) => members.list(), { signal });
     const holder = rows.find(({ name }) => name === turn?.member);
-    if (turn !== undefined && holder !== undefined) {
+    // This member's own turn is left from a write whose outcome it did not learn.
+    if (turn !== undefined && holder !== undefined && holder.name !== identity.name) {
       if (this.seen?.id !== turn.id) this.seen = { id: turn.id, since: performance.now() };
       // Never take over from a member that has stayed down, because this one might not come back either.
       const isAbandoned =

@@ -33,7 +33,7 @@ export interface RestoreWatcherDeps extends RestartTurnDeps {
   readonly peers: Pick<Peers, 'with' | 'others'>;
   readonly bus: Pick<ClusterBus, 'on'>;
   readonly hooks: Pick<HookRunner, 'run' | 'hasApplicationHook'>;
-  readonly rebuild: Pick<Rebuild, 'awaitsRestore' | 'restoreAtStart'>;
+  readonly rebuild: Pick<Rebuild, 'awaitsRestore' | 'restoreAtStart' | 'refresh'>;
   readonly application: Pick<ApplicationDataSource, 'clearQueryCache'>;
   readonly responses: Pick<PendingResponses, 'wait'>;
 }
@@ -94,8 +94,10 @@ export class RestoreWatcher {
    */
   async notice(id: string): Promise<boolean> {
     const { loop } = this;
+    const limit = timeLimit(this.deps.args.timeouts.probe);
+    await untilAbort(this.deps.rebuild.refresh(), limit);
     loop?.wake();
-    if (loop) await untilAbort(loop.settled(), timeLimit(this.deps.args.timeouts.probe));
+    if (loop) await untilAbort(loop.settled(), limit);
     return this.restart === undefined && this.needsRestart(id);
   }
 

@@ -78,7 +78,11 @@ export async function listStoredBackups(
  * @param backups oldest first
  * @throws InvalidValueError if there is none, if they have several owners, or if a wrong clock has dated some of them
  */
-export function latestOf(backups: readonly StoredBackup[], location: string): StoredBackup {
+export function latestOf(all: readonly StoredBackup[], location: string): StoredBackup {
+  // Otherwise a repeated command would undo its own restore.
+  const backups = all.filter(
+    (it) => parseScheduledName(path.basename(it.location))?.reason !== 'restore',
+  );
   const newestOfOwners = [...new Map(backups.map((backup) => [backup.owner, backup])).values()];
   const [only, ...others] = newestOfOwners;
   if (only === undefined)
