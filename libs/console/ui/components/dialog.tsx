@@ -55,6 +55,8 @@ export function Dialog(props: DialogProps): JSX.Element {
       aria-labelledby={id}
       closedby={busy ? 'none' : 'closerequest'}
       onCancel={(event) => {
+        // A file input also sends this event if its selection stays the same.
+        if (event.target !== event.currentTarget) return;
         event.preventDefault();
         if (!busy) closeDialog();
       }}
