@@ -7,7 +7,7 @@ import { root } from './setup.mjs';
 const SOURCE = join(root, 'libs/console/ui');
 const MODULE = join(root, 'libs/console/dist/built-files.js');
 const LICENSES = 'THIRD-PARTY-LICENSES.md';
-const FILES = ['console.css', 'console.js', 'index.html'];
+const FILES = ['age.js', 'console.css', 'console.js', 'index.html'];
 
 /**
  * Does nothing if the module was built from the same sources.
@@ -60,7 +60,12 @@ async function bundle() {
         modulePreload: false,
         license: { fileName: LICENSES },
         rolldownOptions: {
-          output: { entryFileNames: 'console.js', assetFileNames: 'console[extname]' },
+          output: {
+            entryFileNames: 'console.js',
+            // Rolldown also names a chunk for its runtime, which it then inlines.
+            chunkFileNames: ({ isDynamicEntry }) => (isDynamicEntry ? 'age.js' : '[name].js'),
+            assetFileNames: 'console[extname]',
+          },
         },
       },
     });

@@ -220,7 +220,7 @@ describe.runIf(canRun && browser)('the setup of the DNS example', { timeout: TIM
     await expectJoined(machine);
     await visit(admin, 'Overview');
     await expect(admin.getByRole('region', { name: 'Cluster status' })).toShow('One more can fail');
-    await expect(admin.getByRole('region', { name: 'Next steps' })).not.toBeVisible();
+    await expect(admin.getByRole('region', { name: 'Next steps' })).not.toShow('more member');
     await eventually('keepalived', WAIT_MS, () =>
       machine.root.run('systemctl is-active dns-virtual-address; dnsctl doctor'),
     );

@@ -92,6 +92,7 @@ export class ConsoleFiles implements OnModuleInit {
     return new Map([
       ['/', await prepare(page, 'text/html; charset=utf-8')],
       ['/console.js', await prepare(FILES['console.js'], 'text/javascript; charset=utf-8')],
+      ['/age.js', await prepare(FILES['age.js'], 'text/javascript; charset=utf-8')],
       ['/console.css', await prepare(FILES['console.css'], 'text/css; charset=utf-8')],
       ['/logo', await prepare(logo.bytes, logo.type, LOGO_POLICY)],
     ]);

@@ -20,7 +20,7 @@ export type Json<T> = unknown extends T
     ? string
     : { readonly [Key in keyof T]: Json<T[Key]> };
 
-export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
+export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 export interface RequestOptions {
   /** Sent as JSON. */

@@ -123,7 +123,7 @@ export type {
   ClusterBackupSettings,
   S3DestinationChange,
 } from '../protocol/cluster-backups.js';
-export type { RestorePreviewReply } from '../protocol/restore.js';
+export type { RestorePreviewReply, RestoreReply } from '../protocol/restore.js';
 export type { S3Connection, S3Credentials } from '../settings/s3-options.js';
 export type {
   ImportDatabaseOptions,

@@ -31,6 +31,7 @@ export const restoreReplySchema = z.object({
   /** The members that keep what their application has loaded until an operator restarts them. */
   restart_members: z.array(z.string()).default([]),
 });
+export type RestoreReply = z.output<typeof restoreReplySchema>;
 
 /** Tells a member about a restore, so that it need not wait for its next check. Version 0.6 has no such endpoint. */
 export const RESTORE_NOTICE_PATH = '/core/internal/restore-notice';

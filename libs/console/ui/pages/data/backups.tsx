@@ -1,21 +1,24 @@
 import type { DaemonBackupSettings } from '@microcluster/nest/client';
 import { Download as DownloadIcon } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { isDatabaseDown, messageOf, type Json } from '../../api/client.js';
+import { isDatabaseDown, type Json } from '../../api/client.js';
+import { useOverview } from '../../api/overview.js';
 import { useResource } from '../../api/resource.js';
 import { can, isDisconnected } from '../../api/session.js';
 import { Badge } from '../../components/badge.js';
 import { Button, type ButtonProps } from '../../components/button.js';
-import { Command } from '../../components/command.js';
+import { Advice, Command } from '../../components/command.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
-import { Progress } from '../../components/progress.js';
 import { Empty, Loaded } from '../../components/states.js';
 import { Missing, Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
-import { formatBytes, microctl } from '../../format.js';
-import { download, downloadBackup, isActive, type Download } from './download-backup.js';
+import { microctl } from '../../format.js';
+import { BackupSettings } from './backup-settings.js';
+import { download, downloadBackup, isActive } from './download-backup.js';
+import { DownloadState } from './download-state.js';
 import { RestorePanel } from './restore.js';
+import { StoredBackups } from './stored-backups.js';
 
 type Destination = Json<DaemonBackupSettings>['status'][number];
 
@@ -43,13 +46,26 @@ const DESTINATION_COLUMNS: readonly Column<Destination>[] = [
 ];
 
 export function Backups(): JSX.Element {
+  const problems = useOverview().data?.problems.filter(({ check }) => check === 'backups');
   return (
     <>
+      {problems?.map(({ id, problem, repair }) => (
+        <Notice key={id} tone="warning">
+          <p>
+            <strong>{problem}</strong>
+          </p>
+          <p>
+            <Advice text={repair} />
+          </p>
+        </Notice>
+      ))}
+      {can('backup') && <BackupSettings />}
+      {can('backup') && <StoredBackups />}
       <div class="columns">
         {can('backup') && <BackupPanel />}
         {can('restore') && <RestorePanel />}
       </div>
-      {can('backup') && <ScheduledBackups />}
+      {can('backup') && <Destinations />}
     </>
   );
 }
@@ -78,7 +94,7 @@ export function BackupButton(props: Pick<ButtonProps, 'variant'>): JSX.Element {
         <Button
           {...props}
           icon={DownloadIcon}
-          busy={current !== undefined && isActive(current)}
+          busy={isActive(current)}
           disabled={isDisconnected.value || isDatabaseDown.value}
           onClick={() => void downloadBackup()}
         >
@@ -92,57 +108,21 @@ export function BackupButton(props: Pick<ButtonProps, 'variant'>): JSX.Element {
   );
 }
 
-function DownloadState({ state, file, sent, total, error }: Download): JSX.Element {
-  if (state === 'failed') {
-    return (
-      <Notice tone="critical">
-        <p>
-          <strong>The backup is incomplete.</strong> {messageOf(error)}
-        </p>
-        <p>If the browser has saved {file}, delete it.</p>
-      </Notice>
-    );
-  }
-  if (state === 'sent') {
-    return (
-      <>
-        <Notice tone="good">
-          The member has sent all {formatBytes(sent)} of {file}. Check in your browser’s downloads
-          that it was saved.
-        </Notice>
-        <Command label="Verify the saved file" text={microctl('backups', 'verify', file)} />
-      </>
-    );
-  }
-  if (total === null) return <Progress label="Copying the database" fraction={undefined} />;
-  return (
-    <Progress
-      label="Downloading"
-      fraction={Math.min(1, sent / total)}
-      detail={`${formatBytes(sent)} of ${formatBytes(total)}`}
-    />
-  );
-}
-
-function ScheduledBackups(): JSX.Element {
+function Destinations(): JSX.Element {
   const settings = useResource<Json<DaemonBackupSettings>>('core/control/backups', {
     everyMs: 30_000,
     onEvents: true,
   });
   return (
-    <Panel title="Scheduled backups" description="As this member last saw them.">
+    <Panel title="Destinations" description="Where this member stores its scheduled backups.">
       <Loaded resource={settings}>
         {({ status }) => (
           <Table
-            label="Scheduled backups"
+            label="Destinations"
             columns={DESTINATION_COLUMNS}
             rows={status}
             rowKey={({ destination }) => destination}
-            empty={
-              <Empty title="No backups are scheduled">
-                Configure the daemon with a backup directory or an S3 bucket.
-              </Empty>
-            }
+            empty={<Empty title="This member stores no scheduled backups" />}
           />
         )}
       </Loaded>

@@ -3,7 +3,8 @@
  * observe such a download, and asks the member for its progress.
  */
 import type { BackupDownload, DownloadTicket } from '@microcluster/nest/client';
-import { messageOf, request } from '../../api/client.js';
+import type { Signal } from '@preact/signals';
+import { messageOf, path, request } from '../../api/client.js';
 import { delay } from '../../api/clock.js';
 import { sessionEnded, sessionState } from './session-state.js';
 
@@ -11,31 +12,49 @@ const POLL_MS = 400;
 /** How long the progress may be unavailable: before the browser's request arrives, or while the member is silent. */
 const SILENCE_MS = 15_000;
 
-export type Download = BackupDownload & { readonly file: string };
+export type Download = BackupDownload & {
+  readonly file: string;
+  /** Absent for a new backup. */
+  readonly location?: string;
+};
 
+/** The download of a new backup. */
 export const download = sessionState<Download | undefined>(undefined);
+/** The latest download of a stored backup. */
+export const storedDownload = sessionState<Download | undefined>(undefined);
 
-export function isActive({ state }: Download): boolean {
-  return state === 'copying' || state === 'sending';
+export function isActive(current: Download | undefined): boolean {
+  return current?.state === 'copying' || current?.state === 'sending';
 }
 
-export async function downloadBackup(): Promise<void> {
-  const signal = sessionEnded();
+export function downloadBackup(): Promise<void> {
   const time = new Date().toISOString().replaceAll(/:|\.\d+/g, '');
+  return save('core/control/backup?', { file: `backup-${time}.mcb` }, download);
+}
+
+export function downloadStoredBackup(location: string): Promise<void> {
+  const file = location.slice(location.lastIndexOf('/') + 1);
+  const prefix = path`core/control/backups/file?location=${location}&`;
+  return save(prefix, { file, location }, storedDownload);
+}
+
+/** @param prefix the URL up to its next query parameter */
+async function save(
+  prefix: string,
+  names: Pick<Download, 'file' | 'location'>,
+  shown: Signal<Download | undefined>,
+): Promise<void> {
+  const signal = sessionEnded();
   const id = crypto.getRandomValues(new Uint32Array(3)).join('-');
-  const target = `core/control/backup?id=${id}`;
-  let current: Download = {
-    file: `backup-${time}.mcb`,
-    state: 'copying',
-    sent: 0,
-    total: null,
-    error: null,
-  };
+  const target = `${prefix}id=${id}`;
+  let current: Download = { ...names, state: 'copying', sent: 0, total: null, error: null };
+  shown.value = current;
   const update = (change: Partial<Download>): void => {
+    // A later download or the end of the session replaces this one's progress.
+    const isShown = shown.peek() === current;
     current = { ...current, ...change };
-    if (!signal.aborted) download.value = current;
+    if (isShown) shown.value = current;
   };
-  update({});
   try {
     const body = { path: `/${target}` };
     const { ticket } = await request<DownloadTicket>('POST', 'core/1.0/tickets', {

@@ -1,28 +1,32 @@
-import type { RestorePreviewReply } from '@microcluster/nest/client';
+/** The choice of a file to restore, and the progress and outcome of every restore. */
+import type { RestoreReply } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
-import { Upload } from 'lucide-preact';
+import { Undo2, Upload } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { messageOf } from '../../api/client.js';
-import { isDisconnected, session } from '../../api/session.js';
-import { ActionError } from '../../components/action.js';
+import { isDisconnected } from '../../api/session.js';
+import { ActionButton, ActionError } from '../../components/action.js';
 import { Button } from '../../components/button.js';
 import { Command } from '../../components/command.js';
-import { Details } from '../../components/details.js';
-import { closeDialog, Dialog, openDialog } from '../../components/dialog.js';
-import { Field } from '../../components/field.js';
+import { openDialog } from '../../components/dialog.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Progress } from '../../components/progress.js';
-import { Time } from '../../components/time.js';
 import { count, formatBytes, microctl } from '../../format.js';
-import { readBackupHeader, type BackupSummary } from './backup-file.js';
-import { previewRestore, restore, uploadBackup, type Restore } from './upload-backup.js';
+import { sourceOfFile } from './backup-source.js';
+import { OrphanedRows, RestoreDialog } from './restore-dialog.js';
+import { restore, type Restore } from './run-restore.js';
 
 export function RestorePanel(): JSX.Element {
   const input = useRef<HTMLInputElement>(null);
   const fileError = useSignal<unknown>(undefined);
   const current = restore.value;
+  const outcome = useRef<HTMLDivElement>(null);
+  // The restore of a stored backup starts in another panel.
+  useEffect(() => {
+    if (current !== undefined) outcome.current?.scrollIntoView({ block: 'nearest' });
+  }, [current?.state]);
   const choose = async (element: HTMLInputElement): Promise<void> => {
     const file = element.files?.[0];
     // Clear the input, so that choosing the same file again causes another event.
@@ -31,7 +35,7 @@ export function RestorePanel(): JSX.Element {
     restore.value = undefined;
     fileError.value = undefined;
     try {
-      openDialog(<ConfirmRestore file={file} header={await readBackupHeader(file)} />);
+      openDialog(<RestoreDialog source={await sourceOfFile(file)} />);
     } catch (error) {
       fileError.value = error;
     }
@@ -60,7 +64,7 @@ export function RestorePanel(): JSX.Element {
           </Button>
           {current?.state === 'running' && <Button onClick={current.cancel}>Cancel</Button>}
         </div>
-        <div class="stack outcome" aria-live="polite">
+        <div ref={outcome} class="stack outcome" aria-live="polite">
           {fileError.value !== undefined && (
             <Notice tone="critical">{messageOf(fileError.value)}</Notice>
           )}
@@ -72,119 +76,11 @@ export function RestorePanel(): JSX.Element {
   );
 }
 
-function ConfirmRestore(props: {
-  readonly file: File;
-  readonly header: BackupSummary;
-}): JSX.Element {
-  const { file, header } = props;
-  const isAccepted = useSignal(false);
-  const preview = useSignal<RestorePreviewReply | undefined>(undefined);
-  const failure = useSignal<unknown>(undefined);
-  useEffect(() => {
-    const closed = new AbortController();
-    previewRestore(file, closed.signal).then(
-      (reply) => (preview.value = reply),
-      (error: unknown) => (failure.value = error),
-    );
-    return () => closed.abort();
-  }, [file, preview, failure]);
-  const footer = (
-    <>
-      <Button onClick={closeDialog}>Cancel</Button>
-      <Button type="submit" variant="danger" disabled={!isAccepted.value}>
-        Restore
-      </Button>
-    </>
-  );
-  const confirm = (): void => {
-    closeDialog();
-    uploadBackup(file);
-  };
-  return (
-    <Dialog title="Restore this backup?" footer={footer} onSubmit={confirm}>
-      <Details
-        items={[
-          ['File', `${file.name} (${formatBytes(file.size)})`],
-          ['Taken', <Time value={header.created} absolute />],
-          ['Member', header.member],
-          ['Version', header.application],
-        ]}
-      />
-      <Notice tone="warning">
-        Every change since this backup is lost, on all members. Writes wait or fail until the
-        restore has finished.
-      </Notice>
-      {failure.value === undefined ? (
-        <DroppedTables tables={preview.value?.dropped_tables} />
-      ) : (
-        <Notice tone="critical">
-          <strong>Nothing was restored.</strong> {messageOf(failure.value)}
-        </Notice>
-      )}
-      <OrphanedRows rows={preview.value?.orphaned_rows} />
-      <Field label={`Replace all data of the cluster of ${session.value?.member}`}>
-        <input
-          type="checkbox"
-          disabled={preview.value === undefined}
-          onChange={({ currentTarget }) => (isAccepted.value = currentTarget.checked)}
-        />
-      </Field>
-    </Dialog>
-  );
-}
-
-function DroppedTables({
-  tables,
-}: {
-  readonly tables: readonly string[] | undefined;
-}): JSX.Element | null {
-  if (tables === undefined) return <Progress label="Checking the backup" fraction={undefined} />;
-  if (tables.length === 0) return null;
-  return (
-    <Notice tone="critical">
-      The backup lacks these tables, so the restore drops them with all of their rows:{' '}
-      <strong>{tables.join(', ')}</strong>
-    </Notice>
-  );
-}
-
-function OrphanedRows({
-  rows = [],
-}: {
-  readonly rows: readonly string[] | undefined;
-}): JSX.Element | null {
-  if (rows.length === 0) return null;
-  return (
-    <Notice tone="critical">
-      The backup refers to members or records that this cluster lacks, so the restore makes these
-      changes:
-      <ul>
-        {rows.map((line) => (
-          <li key={line}>
-            <strong>{line}</strong>
-          </li>
-        ))}
-      </ul>
-      Reconcilers may remove the external resources of deleted rows. To keep a member’s rows, add a
-      member with its name before you restore.
-    </Notice>
-  );
-}
-
 function RestoreState({ current }: { readonly current: Restore }): JSX.Element {
   if (current.state === 'canceled') {
     return <Notice>You canceled the upload. An incomplete upload changes nothing.</Notice>;
   }
-  if (current.state === 'done') {
-    return (
-      <>
-        <Notice tone="good">
-          Restored {count(current.rows, 'row')} in {count(current.tables, 'table')}.
-        </Notice>
-        <OrphanedRows rows={current.orphaned_rows} />
-      </>
-    );
-  }
+  if (current.state === 'done') return <Restored {...current} />;
   if (current.state === 'failed') {
     if (current.error.isOutcomeUnknown) return <ActionError error={current.error} />;
     return (
@@ -201,5 +97,40 @@ function RestoreState({ current }: { readonly current: Restore }): JSX.Element {
       fraction={sent / total}
       detail={`${formatBytes(sent)} of ${formatBytes(total)}`}
     />
+  );
+}
+
+function Restored(reply: RestoreReply): JSX.Element {
+  // Behind a load balancer, a member of version 0.6 may respond, which omits these fields.
+  const { restart_members: members = [], undo_location: location, undo_failure: failure } = reply;
+  return (
+    <>
+      <Notice tone="good">
+        Restored {count(reply.rows, 'row')} in {count(reply.tables, 'table')}.
+      </Notice>
+      {members.length > 0 && (
+        <Notice tone="warning">
+          <strong>Restart {members.join(', ')}</strong>, one member at a time. Until then, the
+          application there may use data that it loaded before the restore.
+        </Notice>
+      )}
+      <OrphanedRows rows={reply.orphaned_rows} />
+      {failure && (
+        <Notice tone="warning">
+          <strong>You cannot undo this restore.</strong> {messageOf(failure)}
+        </Notice>
+      )}
+      {location && (
+        <div class="actions">
+          <ActionButton
+            icon={Undo2}
+            dialog={<RestoreDialog source={{ location, encrypted: false }} />}
+          >
+            Undo
+          </ActionButton>
+          <span class="muted">Restores the backup that was taken just before.</span>
+        </div>
+      )}
+    </>
   );
 }

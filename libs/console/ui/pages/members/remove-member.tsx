@@ -64,6 +64,7 @@ export function RemoveMemberDialog(props: RemovalProps): JSX.Element {
                 </li>
               ))}
             </ol>
+            <p>The automatic backups on {name} are deleted with its data.</p>
             {warnings.map((warning) => (
               <Notice key={warning} tone="warning">
                 <Advice text={warning} />

@@ -54,15 +54,14 @@ export function ResetMemberDialog({ name }: { readonly name: string }): JSX.Elem
       title={`Reset ${name}`}
       confirm="Reset machine"
       danger
-      disabled={
-        typed.value.trim() !== name || (download.value !== undefined && isActive(download.value))
-      }
+      disabled={typed.value.trim() !== name || isActive(download.value)}
       command={command}
       fieldNames={['password']}
       run={run}
     >
       <Notice tone="warning">
-        This deletes the cluster with all its data, users and installed certificates.{' '}
+        This deletes the cluster with all its data, users and installed certificates, and the
+        automatic backups on {name}.{' '}
         {HAS_SETUP
           ? `${name} then shows its setup page, where it can join another cluster.`
           : `You then need a shell on ${name} to create or join a cluster.`}{' '}

@@ -1,4 +1,5 @@
-/** Says how to get from one or two members to a cluster that survives a failure. */
+/** Says how to get to a cluster that survives the failure of a machine, and the loss of all. */
+import type { Overview, Problem } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { useOverview } from '../../api/overview.js';
 import { HAS_SETUP, PRODUCT_NAME } from '../../branding.js';
@@ -8,31 +9,54 @@ import { href } from '../../shell/router.js';
 import { AddMemberButton } from '../members/add-member.js';
 import { membersToAdd } from './summary.js';
 
+/** Whether a finding says that no backup leaves the machines. */
+export function isOffsiteBackupStep({ check }: Problem): boolean {
+  return check === 'offsite-backup';
+}
+
 export function NextSteps(): JSX.Element | null {
   const overview = useOverview().data;
-  const missing = overview === undefined ? 0 : membersToAdd(overview);
-  if (missing === 0) return null;
+  if (overview === undefined) return null;
+  const missing = membersToAdd(overview);
+  const needsBackup = overview.problems.some(isOffsiteBackupStep);
+  if (missing === 0 && !needsBackup) return null;
   return (
     <Panel
       title="Next steps"
-      description={`The cluster needs ${count(missing, 'more member')} to survive the failure of a machine.`}
-      actions={<AddMemberButton />}
+      {...(missing > 0 && {
+        description: `The cluster needs ${count(missing, 'more member')} to survive the failure of a machine.`,
+        actions: <AddMemberButton />,
+      })}
     >
       <ol class="next-steps">
-        <li>Install {PRODUCT_NAME} on another machine.</li>
-        <li>Choose “Add member”, enter that machine's name, and copy the join token.</li>
-        <li>
-          {HAS_SETUP
-            ? "Open that machine's setup page, choose “Join a cluster”, and paste the token."
-            : 'On that machine, run the command that the dialog shows, and paste the token.'}
-        </li>
-        {overview?.virtual_addresses.length === 0 && (
+        {missing > 0 && <MemberSteps overview={overview} />}
+        {needsBackup && (
           <li>
-            If clients need one address that survives a failure, set a virtual address on{' '}
-            <a href={href('members')}>Members</a>.
+            No backup has left the cluster’s machines yet. To survive the loss of all of them, set
+            an S3 destination on <a href={href('data', 'backups')}>Backups</a>.
           </li>
         )}
       </ol>
     </Panel>
+  );
+}
+
+function MemberSteps({ overview }: { readonly overview: Overview }): JSX.Element {
+  return (
+    <>
+      <li>Install {PRODUCT_NAME} on another machine.</li>
+      <li>Choose “Add member”, enter that machine's name, and copy the join token.</li>
+      <li>
+        {HAS_SETUP
+          ? "Open that machine's setup page, choose “Join a cluster”, and paste the token."
+          : 'On that machine, run the command that the dialog shows, and paste the token.'}
+      </li>
+      {overview.virtual_addresses.length === 0 && (
+        <li>
+          If clients need one address that survives a failure, set a virtual address on{' '}
+          <a href={href('members')}>Members</a>.
+        </li>
+      )}
+    </>
   );
 }

@@ -12,18 +12,20 @@ import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Time } from '../../components/time.js';
 import { capitalize, microctl } from '../../format.js';
+import { isOffsiteBackupStep } from './next-steps.js';
 
 /** The panel exists only while there are problems, so that it draws attention. */
 export function Problems(): JSX.Element | null {
   const { data, error } = useOverview();
-  if (data === undefined || data.problems.length === 0) return null;
+  const problems = data?.problems.filter((problem) => !isOffsiteBackupStep(problem)) ?? [];
+  if (problems.length === 0) return null;
   return (
     <Panel
       title="Problems"
       actions={<code class="muted">{withCommandName(microctl('doctor'))}</code>}
     >
       <ul class={error === undefined ? 'problems' : 'problems stale'}>
-        {data.problems.map((problem) => (
+        {problems.map((problem) => (
           <Row key={problem.id} problem={problem} />
         ))}
       </ul>

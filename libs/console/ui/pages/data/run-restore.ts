@@ -1,10 +1,9 @@
-/** Sends a backup to the member, which restores it. It uses XMLHttpRequest, because fetch reports no upload progress. */
-import type { RestoredBackup, RestorePreviewReply } from '@microcluster/nest/client';
-import { ApiError, authorizationHeaders, errorOfResponse, send } from '../../api/client.js';
+/** Has the member restore a backup. It uses XMLHttpRequest, because fetch reports no upload progress. */
+import type { RestorePreviewReply, RestoreReply } from '@microcluster/nest/client';
+import { ApiError, authorizationHeaders, errorOfResponse, path, send } from '../../api/client.js';
+import { refreshResources } from '../../api/resource.js';
+import type { BackupSource } from './backup-source.js';
 import { sessionEnded, sessionState } from './session-state.js';
-
-type Restored = Pick<RestoredBackup, 'tables' | 'rows'> &
-  Pick<RestorePreviewReply, 'orphaned_rows'>;
 
 export type Restore =
   | {
@@ -13,7 +12,7 @@ export type Restore =
       readonly total: number;
       readonly cancel: () => void;
     }
-  | ({ readonly state: 'done' } & Restored)
+  | ({ readonly state: 'done' } & RestoreReply)
   | { readonly state: 'failed'; readonly error: ApiError }
   | { readonly state: 'canceled' };
 
@@ -21,22 +20,20 @@ export const restore = sessionState<Restore | undefined>(undefined);
 
 /** Has the member check the backup. @returns the tables and rows that a restore would drop */
 export async function previewRestore(
-  file: File,
+  source: BackupSource,
   signal: AbortSignal,
 ): Promise<RestorePreviewReply> {
-  const headers = { 'Content-Type': 'application/octet-stream' };
-  const response = await send('core/control/restore-preview', {
-    method: 'POST',
-    headers,
-    body: file,
-    signal,
-  });
+  const { query, headers, body } = requestFor(source);
+  const init = { method: 'POST', headers, body, signal };
+  const response = await send(`core/control/restore-preview${query}`, init);
   const { metadata } = (await response.json()) as { metadata: RestorePreviewReply };
   return metadata;
 }
 
-/** Sets {@link restore} as the request proceeds. The browser streams the file from the disk. */
-export function uploadBackup(file: File): void {
+/** Sets {@link restore} as the request proceeds. The browser streams a file from the disk. */
+export function startRestore(source: BackupSource): void {
+  const { query, headers, body } = requestFor(source);
+  const total = body?.size ?? 0;
   const request = new XMLHttpRequest();
   const finished = new AbortController();
   const ended = sessionEnded();
@@ -44,7 +41,7 @@ export function uploadBackup(file: File): void {
   let sent = 0;
   let isCanceled = false;
   const showProgress = (): void => {
-    restore.value = { state: 'running', sent, total: file.size, cancel };
+    restore.value = { state: 'running', sent, total, cancel };
   };
   request.upload.addEventListener('progress', ({ loaded }) => {
     sent = Math.max(sent, loaded);
@@ -54,24 +51,36 @@ export function uploadBackup(file: File): void {
   request.addEventListener('loadend', () => {
     finished.abort();
     if (ended.aborted) restore.value = undefined;
-    else if (isCanceled && sent < file.size) restore.value = { state: 'canceled' };
+    else if (isCanceled && sent < total) restore.value = { state: 'canceled' };
     else restore.value = resultOf(request, isCanceled);
+    refreshResources();
   });
   // Warn before the tab closes, because that would abort the restore.
   addEventListener('beforeunload', (event) => event.preventDefault(), { signal: finished.signal });
   ended.addEventListener('abort', cancel, { signal: finished.signal });
-  request.open('POST', 'core/control/restore');
-  const headers = { ...authorizationHeaders(), 'Content-Type': 'application/octet-stream' };
-  for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+  request.open('POST', `core/control/restore${query}`);
+  for (const [name, value] of Object.entries({ ...authorizationHeaders(), ...headers })) {
+    request.setRequestHeader(name, value);
+  }
   showProgress();
-  request.send(file);
+  request.send(body);
+}
+
+function requestFor(source: BackupSource) {
+  const headers: Record<string, string> = {};
+  if (source.fileKey !== undefined) headers['X-Microcluster-Backup-Key'] = source.fileKey;
+  if ('location' in source) {
+    return { query: path`?location=${source.location}`, headers, body: null };
+  }
+  headers['Content-Type'] = 'application/octet-stream';
+  return { query: '', headers, body: source.file };
 }
 
 function resultOf(request: XMLHttpRequest, isCanceled: boolean): Restore {
   const { status, responseText } = request;
   if (status === 200) {
     try {
-      const { metadata } = JSON.parse(responseText) as { metadata: Restored };
+      const { metadata } = JSON.parse(responseText) as { metadata: RestoreReply };
       return { ...metadata, state: 'done' };
     } catch {
       // A proxy has responded, for example with its login page.
