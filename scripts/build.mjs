@@ -20,6 +20,7 @@ const TEST_PROGRAMS = [
   'test/addresses/leading-holder-application',
   'test/addresses/virtual-address-application',
   'test/cli/support-application',
+  'test/console/support/backups-application',
   'test/console/support/forms-application',
   'test/console/support/queue-application',
   'test/console/support/setup-application',

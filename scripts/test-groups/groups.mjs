@@ -241,7 +241,7 @@ export const GROUPS = {
     minutes: 7,
     files: ['libs/console/', 'test/console/'],
     covers: ['scripts/console-ui.', ...nest('auth/', 'core-api/auth/', 'operations/status/')],
-    tools: ['chromium'],
+    tools: ['age', 'chromium', 'seaweedfs'],
   },
   guides: {
     about: 'The links, code blocks and commands of the manual',

@@ -39,6 +39,7 @@ it('resets a second cluster, and joins its machine under a free name', async ({
   await create(other, second, name);
   await second.installCertificate('management');
   await click(other, `Reset ${name}`);
+  await expect(other.getByRole('dialog')).toShow(`the automatic backups on ${name}`);
   const [download] = await Promise.all([
     other.waitForEvent('download'),
     click(other, 'Download a backup'),

@@ -89,9 +89,18 @@ export class Appliance {
   }
 }
 
-/** Starts uninitialized daemons. @param env added to each daemon's environment */
-export async function startAppliances(count: number, env: Record<string, string> = {}) {
-  const program = testProgram('test/console/support/setup-application');
+/**
+ * Starts uninitialized daemons.
+ *
+ * @param env added to each daemon's environment
+ * @param application a program of this folder that has the setup page
+ */
+export async function startAppliances(
+  count: number,
+  env: Record<string, string> = {},
+  application = 'setup-application',
+) {
+  const program = testProgram(`test/console/support/${application}`);
   const cluster = await DaemonCluster.prepare(count, { program, env });
   const all: Appliance[] = [];
   try {

@@ -24,6 +24,7 @@ export async function startReplacement(page: Page, name: string): Promise<Locato
   await visit(page, 'Members');
   const dialog = page.getByRole('dialog');
   await page.getByRole('button', { name: `Remove ${name}` }).click();
+  await expect(dialog).toShow(`The automatic backups on ${name} are deleted`);
   await dialog.getByLabel(`Type ${name} to confirm`).fill(name);
   await dialog.getByRole('button', { name: 'Remove member' }).click();
   await dialog.getByRole('button', { name: `Replace ${name}` }).click();
