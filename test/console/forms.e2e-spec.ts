@@ -128,7 +128,7 @@ it('creates an API token with chosen scopes and an expiry, and shows errors besi
   await visit(page, 'Access');
   await click(page, 'Create API token');
   const scopes = page.getByRole('group', { name: 'Scopes' });
-  await expect(scopes).toShow(/backup\s*Download backups\./);
+  await expect(scopes).toShow(/backup\s*List, take and download backups\./);
   expect([
     await field(page, 'status').isChecked(),
     await field(page, 'leader').isChecked(),
