@@ -21,6 +21,7 @@ const keepAlive = (): void => undefined;
 
 /** These hooks start work that never ends, so they do not continue the trace of a bootstrap or join. */
 const STARTS_BACKGROUND_WORK = new Set<HookName>(['start', 'databaseOpen']);
+const SETS_UP_MEMBER = new Set<HookName>(['postBootstrap', 'preJoin', 'postJoin']);
 
 /**
  * Runs cluster hooks: first the methods with the option `library`, then the function in the `hooks` option, and then the
@@ -28,7 +29,7 @@ const STARTS_BACKGROUND_WORK = new Set<HookName>(['start', 'databaseOpen']);
  */
 @Injectable()
 export class HookRunner {
-  /** Whether a hook has run with the database open, and so may have kept some of its data. @internal */
+  /** Whether a bootstrap or join hook has run in this process, and so may have kept data from the database. @internal */
   hasSharedData = false;
 
   constructor(
@@ -60,7 +61,7 @@ export class HookRunner {
     const inTrace = span && trace.setSpan(ROOT_CONTEXT, span);
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
-      if (name !== 'preInit' && name !== 'start') this.hasSharedData = true;
+      if (SETS_UP_MEMBER.has(name)) this.hasSharedData = true;
       const call = async (): Promise<void> => hook({ signal: context.signal, state }, ...details);
       const run = (): Promise<void> =>
         this.running.track(name, () => this.hookGate.runWithPriority(call));
