@@ -62,11 +62,11 @@ export const clusterBackupSettingsSchema = z.object({
   /** The age public keys. They encrypt the backups in S3 and in a member's own directory. */
   recipients: z.array(z.string()),
   s3: s3DestinationSchema.nullable(),
-  /** The options and variables of the responding members that take precedence over these settings. */
+  /** The options and variables of the members that take precedence over these settings. */
   overrides: z.array(
     z.object({
       member: z.string(),
-      /** `time`, `keep`, `recipients`, `s3`, `directory` or `automatic`. */
+      /** `time`, `keep`, `recipients`, `s3`, `directory` or `automatic`, or `unknown` if the member has not reported. */
       setting: z.string(),
       /** A sentence for the administrator, which names the member, the option and its value. */
       description: z.string(),

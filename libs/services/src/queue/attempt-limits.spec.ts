@@ -191,7 +191,9 @@ describe('a restore', () => {
 
     for (const id of [done, pruned])
       await expect(queue.waitFor(id)).rejects.toThrow('may have run before a restore');
-    for (const id of [untouched, removed]) await queue.runNow(id);
+    await expect(queue.waitFor(removed)).rejects.toThrow('deleted after the backup');
+    await queue.runNow(untouched);
+    await queue.retry(removed);
     await queue.waitFor(removed);
     await queue.retry(done);
     await queue.waitFor(done);

@@ -1,7 +1,7 @@
 /** The statements that inspect and manage jobs. */
 import { Injectable } from '@nestjs/common';
 import { checkedNow, NOW, ServiceDatabase, type Parameter } from '../common/service-database.js';
-import { FORGET_OLDEST, REMEMBER_JOBS } from './deleted-jobs.js';
+import { FORGET_OLDEST, REMEMBER_DELETED } from './absent-jobs.js';
 import { CANCELED } from './job-handler.js';
 import {
   DETAIL_COLUMNS,
@@ -172,7 +172,7 @@ export class JobTable {
 
   private async delete(condition: string, ...parameters: Parameter[]): Promise<number> {
     // Ignore the error, because a full database accepts only the delete. Any other error also fails the delete.
-    const remembered = await this.change(`${REMEMBER_JOBS} ${condition}`, ...parameters).catch(
+    const remembered = await this.change(`${REMEMBER_DELETED} ${condition}`, ...parameters).catch(
       () => 0,
     );
     if (remembered > 0) await this.change(FORGET_OLDEST);

@@ -1,6 +1,6 @@
 /** The queue's tables and their migrations. See DESIGN.md. */
 import { expand, type FeatureOptions, type SchemaUpdate } from '@microcluster/nest';
-import { createDeletedJobs, DELETED_JOBS } from './deleted-jobs.js';
+import { createAbsentJobs, ABSENT_JOBS } from './absent-jobs.js';
 import { KEPT_SINCE } from './job-schema.js';
 import { createIdentities, IDENTITIES } from './member-identities.js';
 import { beforeRestore, restoreNotices } from './restored-jobs.js';
@@ -109,9 +109,9 @@ export const QUEUE_FEATURES: readonly FeatureOptions[] = [
   // What a restore keeps. An identity is valid only in the cluster that has created it, so an import may not copy one either.
   {
     name: 'queue-members',
-    migrations: [createIdentities, expand(createDeletedJobs)],
+    migrations: [createIdentities, expand(createAbsentJobs)],
     restore: 'keep',
-    excludeFromBackup: [IDENTITIES, DELETED_JOBS],
+    excludeFromBackup: [IDENTITIES, ABSENT_JOBS],
     async afterImport(sql, tables) {
       if (tables.includes(IDENTITIES)) await sql.execute(`DELETE FROM ${IDENTITIES}`);
     },

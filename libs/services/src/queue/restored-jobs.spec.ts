@@ -58,7 +58,7 @@ it('does not run the jobs that were deleted after the backup, even after another
   const { queue, admin } = member;
   const earlier = await member.backUp();
   const names = ['removed', 'cleared', 'canceled', 'canceled-and-removed', 'kept'];
-  const jobs = await queue.addMany(names.map((name) => ({ name })));
+  const jobs = await queue.addMany(names.map((name) => ({ name, options: { attempts: 1 } })));
   const backup = await member.backUp();
   await queue.remove(jobs[0].id);
   await queue.clear('cleared', 'waiting');
@@ -68,10 +68,15 @@ it('does not run the jobs that were deleted after the backup, even after another
 
   expect(await noticesOf(member, backup)).toEqual([
     '1 job in the backup will run after the restore.',
+    '2 jobs in the backup will run only if you retry them, because they were deleted since.',
   ]);
 
-  const unfinished = await member.sql('SELECT name FROM cluster_jobs WHERE finished_at IS NULL');
-  expect(unfinished).toEqual([{ name: 'kept' }]);
+  await admin().restore(backup);
+  const unfinished = await member.sql(
+    'SELECT name, attempts FROM cluster_jobs WHERE finished_at IS NULL',
+  );
+  expect(unfinished).toEqual([{ name: 'kept', attempts: 0 }]);
+  expect([await queue.retryFailed('cleared'), await queue.retryFailed('canceled')]).toEqual([1, 0]);
 });
 
 it('says in the preview how many jobs will run', async () => {

@@ -11,7 +11,7 @@ import { isStateDirectory, secretIn } from './private-files.js';
 const BUILD_PRODUCT = /\.(?:[cm]?js\.map|d\.[cm]?ts(?:\.map)?|tsbuildinfo|deb)$/;
 /** The secrets, credentials and backups that a generated project keeps out of Git. */
 const PRIVATE_NAME =
-  /^(?:secret|s3-credentials|backup-key\.txt)$|\.(?:env|key|token|mcb|mcb\.age)$/;
+  /^(?:secret|s3-credentials|backup-key.*\.txt)$|\.(?:env|key|token|mcb|mcb\.age)$/;
 /** Yarn 1 installs a local package with these, although npm would not publish them. */
 const UNPUBLISHED_ENTRY = /^(?:node_modules|\.git|\.npmrc)$/;
 /** Yarn 1 installs these too, but a published package may read its own. */

@@ -75,7 +75,7 @@ function ConfirmRestore({ source }: RestoreProps): JSX.Element {
       <Details items={[nameOf(source), ...(preview.value ? headerOf(preview.value) : [])]} />
       <Notice tone="warning">
         Every change since this backup is lost, on all members. Writes wait or fail until the
-        restore has finished.
+        restore has finished. The members may then restart, one at a time.
       </Notice>
       {failure.value === undefined ? (
         <DroppedTables tables={preview.value?.dropped_tables} />

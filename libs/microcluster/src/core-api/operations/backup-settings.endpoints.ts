@@ -3,6 +3,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { Peers } from '../../cluster/peers/peers.js';
 import { errorMessage } from '../../errors/causes.js';
+import { isClientError } from '../../errors/client-error.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
@@ -63,7 +64,7 @@ export class BackupSettingsEndpoints {
     ]);
     const overrides = [
       this.overrides(),
-      ...answers.flatMap((it) => ('answer' in it ? it.answer : [])),
+      ...answers.map((it) => ('answer' in it ? it.answer : unreported(it.member.name, it.error))),
     ]
       .flatMap((it) => it.overrides)
       .toSorted((a, b) => a.member.localeCompare(b.member, 'en', { numeric: true }));
@@ -151,4 +152,12 @@ export class BackupSettingsEndpoints {
   async sealingKey(): Promise<z.output<typeof sealingKeyReplySchema>> {
     return { key: (await this.seal.ownKey()) ?? null };
   }
+}
+
+function unreported(member: string, error: unknown): z.output<typeof overridesSchema> {
+  const description =
+    isClientError(error) && error.status === 404
+      ? `${member} uses only its own settings until you upgrade it`
+      : `${member} does not respond, so its own settings are not shown`;
+  return { overrides: [{ member, setting: 'unknown', description }] };
 }
