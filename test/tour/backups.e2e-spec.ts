@@ -1,4 +1,4 @@
-/** The backups of a cluster that nobody has configured, and its stored settings. The cases run in order. */
+/** The default backups of a cluster, and its stored settings. The cases run in order. */
 import { once } from 'node:events';
 import { readdir, readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';

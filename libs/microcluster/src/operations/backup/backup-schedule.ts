@@ -100,7 +100,7 @@ export class BackupSchedule {
     return this.loop.run(signal, 0);
   }
 
-  /** Aborts the scheduled backup in progress, and begins anew, because the settings have changed. */
+  /** Aborts the scheduled backup in progress, and starts a new round, because the settings have changed. */
   restart(): void {
     void this.loop.pause().then((resume) => {
       this.backoff = { attempts: 0, leftMs: 0 };
