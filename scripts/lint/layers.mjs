@@ -62,6 +62,7 @@ export const LAYERS = {
     'operations/recovery',
     'operations/backup',
     'operations/import',
+    'operations/update',
     'operations/virtual-address',
     'operations/status',
     'operations/support',

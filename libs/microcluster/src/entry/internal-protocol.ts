@@ -12,5 +12,6 @@ export * from '../protocol/rebuild.js';
 export * from '../protocol/reset.js';
 export * from '../protocol/setup.js';
 export * from '../protocol/sql-stream.js';
+export * from '../protocol/updates.js';
 export * from '../protocol/users.js';
 export * from '../protocol/virtual-address.js';

@@ -39,6 +39,7 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
     description: 'Change the schedule, the key and the S3 destination of backups',
   },
   restore: { description: "Replace the cluster's data with a backup" },
+  update: { description: 'Upload, start and cancel updates, and read their progress' },
   members: {
     description:
       'Issue and read join tokens, remove members, repair trust, and set the virtual address',

@@ -1,10 +1,15 @@
 /** The wire formats of the setup page (protocol.md, "Setup"). */
 import { z } from 'zod';
 import { onlyFields, text } from './credentials.js';
+import { updateFailureSchema } from './updates.js';
 import { userRequestSchema } from './users.js';
 
 export const SETUP_PATH = '/core/1.0/setup';
 export const SETUP_LINK_PATH = '/core/control/setup-link';
+
+/** Takes an update file as its body, so the setup code is percent-encoded in {@link SETUP_CODE_HEADER}. */
+export const SETUP_UPDATE_PATH = `${SETUP_PATH}/update`;
+export const SETUP_CODE_HEADER = 'x-setup-code';
 
 export const setupLinkSchema = z.object({
   /** `null` unless the setup is open. */
@@ -39,6 +44,17 @@ export const setupStatusSchema = z.object({
   activity: z.string().nullable(),
   /** Why the last operation failed. */
   failure: z.string().nullable(),
+  /** Absent unless this machine can install an update file. */
+  update: z
+    .object({
+      /** The release that is running. */
+      version: z.string(),
+      /** The step of the running installation, such as `Installing`. */
+      progress: z.string().nullable(),
+      /** Why the last installation failed. */
+      failure: updateFailureSchema.nullable(),
+    })
+    .optional(),
 });
 export type SetupStatus = z.output<typeof setupStatusSchema>;
 

@@ -81,6 +81,8 @@ export const STATE_LAYOUT = {
   repairs: file('repairs.json', PRIVATE),
   clockSkews: file('clocks.json', PRIVATE),
   virtualAddress: file('virtual-address', PUBLIC),
+  updateFile: file('update.tar', PRIVATE, { scope: 'daemon' }),
+  updateRequest: file('update-request.json', PRIVATE, { scope: 'daemon' }),
   localFiles: folder('features'),
 
   // Certificates and keys

@@ -1,6 +1,7 @@
 /** What a project ships: the key `microcluster` of its `package.json`, with the defaults applied. */
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, normalize } from 'node:path';
+import { publicKeySchema } from '@microcluster/nest/internal/updates';
 import { z } from 'zod';
 import type { Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
@@ -29,6 +30,7 @@ const manifestSchema = z.object({
       external: z.array(packageName).default([]),
       depends: z.array(z.string().regex(/^[a-z0-9].*$/, 'Expected a Debian package')).default([]),
       system: projectPath.optional(),
+      updateKeys: z.array(publicKeySchema).default([]),
     })
     .prefault({}),
 });
@@ -47,6 +49,8 @@ export interface ShippingSettings {
   readonly depends: readonly string[];
   /** The folder whose files the Debian package installs in `/`. */
   readonly system?: string | undefined;
+  /** The public keys that may sign an update file. Without one, the Debian package has no installer. */
+  readonly updateKeys: readonly string[];
 }
 
 /** Call this after the build, because the default of `cli` depends on the compiler's output. */
