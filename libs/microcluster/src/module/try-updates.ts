@@ -26,6 +26,7 @@ import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
 import { backupContents } from '../operations/backup/backup-contents.js';
 import { verifyBackup } from '../operations/backup/verify-backup.js';
+import { DRY_RUN_JSON_VARIABLE, type DryRunReport } from '../protocol/installer.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.js';
@@ -33,9 +34,9 @@ import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.
 /** A dry run prints only its progress and its result, so the daemon's log is discarded. */
 const SILENT = { log: () => undefined, warn: () => undefined, error: () => undefined };
 const UNCHECKED =
-  "Warning: the cluster's memory and disk space were not checked, because no member in the state directory has responded";
+  "the cluster's memory and disk space were not checked, because no member in the state directory has responded";
 const MEMORY_UNCHECKED =
-  "Warning: the cluster's memory was not checked, because a majority of the voters has not reported it";
+  "the cluster's memory was not checked, because a majority of the voters has not reported it";
 const rowsSchema = z.object({
   Results: z.array(
     z.object({ rows: z.array(z.array(z.union([z.string(), z.number()]))).nullish() }),
@@ -98,10 +99,9 @@ async function dryRunIn(
     const limits = name === 'dqlite' ? await limitsOf(stateDir, signal) : undefined;
     const tryOn = (sql: SqlEngine) => app.get(UpgradeCoordinator).tryOn(sql, progress, signal);
     const dryRun = await withCopy(copy, name, records, signal, tryOn, limits);
-    if (name === 'dqlite' && hasApplied(dryRun.applied)) {
-      if (limits === undefined) progress.begin(UNCHECKED);
-      else if (limits.memory === Infinity) progress.begin(MEMORY_UNCHECKED);
-    }
+    const warnings = name === 'dqlite' && hasApplied(dryRun.applied) ? uncheckedIn(limits) : [];
+    for (const warning of warnings) progress.begin(`Warning: ${warning}`);
+    if (process.env[DRY_RUN_JSON_VARIABLE]) return JSON.stringify(reportOf(dryRun, warnings));
     return [summarize(dryRun), ...describeKind(dryRun), ...describeDeletions(dryRun)].join('\n');
   } finally {
     await app.close();
@@ -162,6 +162,22 @@ async function createApplication(
       }),
   );
   return { app, stateDir };
+}
+
+function uncheckedIn(limits: ClusterLimits | undefined): string[] {
+  if (limits === undefined) return [UNCHECKED];
+  return limits.memory === Infinity ? [MEMORY_UNCHECKED] : [];
+}
+
+function reportOf(dryRun: UpgradeDryRunResult, warnings: string[]): DryRunReport {
+  return {
+    summary: summarize(dryRun),
+    waiting_reason: dryRun.waitingReason ?? null,
+    has_contracts: dryRun.hasContracts,
+    deleted: [...dryRun.deleted],
+    warnings: warnings.map((text) => text.replace(/^t/, 'T')),
+    seconds: Math.ceil(process.uptime()),
+  };
 }
 
 function describeStatus({ step, rows, seconds }: DryRunStatus): string {

@@ -19,7 +19,7 @@ export const BACKUP_KEY_HEADER = 'x-microcluster-backup-key';
 /** A backup on a member has the location `member://MEMBER/FILE`. */
 export const MEMBER_SCHEME = 'member://';
 
-export const BACKUP_REASONS = ['scheduled', 'manual', 'migration', 'restore'] as const;
+export const BACKUP_REASONS = ['scheduled', 'manual', 'migration', 'restore', 'update'] as const;
 /** Why a backup was taken. One with `migration` or `restore` has the data from before that operation. */
 export type BackupReason = (typeof BACKUP_REASONS)[number];
 

@@ -31,6 +31,7 @@ const REASONS: Readonly<Record<string, string>> = {
   manual: 'Manual',
   migration: 'Before a migration',
   restore: 'Before a restore',
+  update: 'Before an update',
 };
 
 const COLUMNS: readonly Column<ClusterBackup>[] = [

@@ -15,6 +15,7 @@ import { RebuildTable } from '../../database/tables/rebuild-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
 import { UpdateLockTable } from '../../database/tables/update-lock-table.js';
+import { UpdateTable } from '../../database/tables/update-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
 import { VirtualAddressTable } from '../../database/tables/virtual-address-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -143,6 +144,7 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)) {
     virtualAddress: new VirtualAddressTable(executor),
     rebuild: new RebuildTable(executor),
     restores: new PendingRestoresTable(executor),
+    update: new UpdateTable(executor),
     updateLock: new UpdateLockTable(executor),
     schemaState: () => readSchemaState(executor),
   };

@@ -93,6 +93,7 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_virtual_address', 'definition'),
   frameworkTable('core_rebuild', 'definition'),
   frameworkTable('core_commits', 'definition'),
+  frameworkTable('core_update', 'definition'),
   frameworkTable('core_update_turn', 'definition'),
   frameworkTable('core_pending_restores', 'definition'),
   frameworkTable('core_patches', 'definition'),

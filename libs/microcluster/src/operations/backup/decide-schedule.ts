@@ -3,7 +3,7 @@ import { BACKUP_REASONS, type BackupReason } from '../../protocol/cluster-backup
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** How many backups from before a migration are kept, and how many from before a restore. */
+/** How many backups are kept from before each kind of operation, such as a migration. */
 const KEEP_OF_OPERATION = 7;
 /** A backup that is not scheduled stays at least this long, however short the interval is. */
 const MIN_AGE_MS = 7 * DAY_MS;
@@ -12,6 +12,7 @@ const SUFFIXES: Readonly<Record<BackupReason, string>> = {
   manual: '-manual',
   migration: '-before-migration',
   restore: '-before-restore',
+  update: '-before-update',
 };
 const NAME =
   /^backup-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8}|[0-9a-f]{16})(?:-[0-9a-f]{6})?(-[a-z-]+)?\.mcb(\.age)?$/;

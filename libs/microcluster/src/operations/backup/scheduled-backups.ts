@@ -105,7 +105,10 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   }
 
   /** Takes an automatic backup before an operation. It reports a failure, which must not block the operation. */
-  async takeBefore(reason: 'migration' | 'restore', signal: AbortSignal): Promise<BackupBefore> {
+  async takeBefore(
+    reason: 'migration' | 'restore' | 'update',
+    signal: AbortSignal,
+  ): Promise<BackupBefore> {
     const { automatic } = this;
     if (automatic === undefined || this.deps.rebuild.awaitsRestore) return {};
     try {
