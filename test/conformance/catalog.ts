@@ -65,6 +65,7 @@ const noServer: Reached = {
 };
 const usersOff: Reached = { status: 409, error: /^Built-in users are off/ };
 const notFound: Reached = { status: 404, error: 'not found' };
+const noInstaller: Reached = { status: 409, error: /^This machine cannot install an update file/ };
 const noFounders: Reached = { status: 409, error: /^This daemon has no list of founders/ };
 const closedDatabase: Reached = {
   status: 503,
@@ -383,6 +384,14 @@ export const catalog: readonly Row[] = [
   row('PUT',    '/core/1.0/sessions/current/password',    internal, false, false, { body: '{}', reached: { open: invalid } }),
   row('GET',    '/core/1.0/server-certificates',          internal, false, false, { reached: { open: ok } }),
   row('PUT',    '/core/1.0/server-certificates',          internal, false, false, { body: '{}', reached: { open: invalid } }),
+  // Our additions: updates from a signed file.
+  row('GET',    '/core/1.0/update',                       local,    false, false, { reached: { open: ok } }),
+  row('POST',   '/core/1.0/update/file',                  local,    false, false, { body: '{}', reached: { open: noInstaller } }),
+  row('POST',   '/core/1.0/update/start',                 local,    false, false, { body: '{"id":""}', reached: { open: noInstaller } }),
+  row('POST',   '/core/1.0/update/cancel',                local,    false, false, { body: '{"id":""}', reached: { open: noInstaller } }),
+  row('GET',    '/core/internal/update',                  ['N'],    true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/internal/update/file',             ['N'],    false, false, { reached: { open: { status: 404 } } }),
+
   // Our additions: the setup link and the virtual address. Only the management server has the setup's other routes.
   row('GET',    '/core/control/setup-link',               local,    true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/virtual-address',              internal, false, false, { reached: { open: ok } }),

@@ -12,6 +12,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/1.0/setup/administrator',
     'POST /core/1.0/setup/join',
     'POST /core/1.0/setup/cancel',
+    'POST /core/1.0/setup/update',
     'GET /core/features/volumes/defect',
   ],
   authenticated: [
@@ -76,6 +77,12 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/1.0/rebuild/start-empty',
     'POST /core/control/restore',
     'POST /core/control/restore-preview',
+  ],
+  update: [
+    'GET /core/1.0/update',
+    'POST /core/1.0/update/file',
+    'POST /core/1.0/update/start',
+    'POST /core/1.0/update/cancel',
   ],
   members: [
     'DELETE /core/1.0/cluster/{name}',

@@ -34,6 +34,7 @@ import { StatusEndpoints } from './operations/status.endpoints.js';
 import { SupportEndpoints } from './operations/support.endpoints.js';
 import { TokensEndpoints } from './cluster/tokens.endpoints.js';
 import { TruststoreEndpoints } from './cluster/truststore.endpoints.js';
+import { UpdateEndpoints } from './operations/update.endpoints.js';
 import { UsersEndpoints } from './auth/users.endpoints.js';
 import { VerificationEndpoints } from './operations/verification.endpoints.js';
 import { VirtualAddressEndpoints } from './operations/virtual-address.endpoints.js';
@@ -76,5 +77,6 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   RestoreEndpoints,
   RebuildEndpoints,
   ImportEndpoints,
+  UpdateEndpoints,
   ExtensionEndpoints,
 ];

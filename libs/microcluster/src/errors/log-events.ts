@@ -246,6 +246,8 @@ export const WARNING_EVENTS = {
     'Another member trusts a removed member until a heartbeat reaches it. Start it, or check the network.',
   'tunnel-refused':
     'A database connection between two members was rejected. The other member reconnects.',
+  'update-failed':
+    'An update from a signed file has failed on a member. `microctl update status` shows the cause and the rollback.',
   'upgrade-notice-failed':
     'Another member was not told to recheck the schema versions. If it keeps waiting, run `microctl doctor`.',
   'verification-failed':

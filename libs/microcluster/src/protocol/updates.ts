@@ -1,5 +1,6 @@
 /** The wire formats of updates from a signed file (protocol.md, "Updates"). */
 import { z } from 'zod';
+import { InvalidValueError } from '../errors/invalid-value-error.js';
 
 /** `GET` responds with {@link UpdateStatus}, as the three `POST` routes do. */
 export const UPDATE_PATH = '/core/1.0/update';
@@ -88,4 +89,10 @@ export type UpdateStatus = z.output<typeof updateStatusSchema>;
 
 export function isActive({ state }: Pick<Rollout, 'state'>): boolean {
   return ACTIVE_ROLLOUT_STATES.some((active) => active === state);
+}
+
+export function updateTooLarge(): InvalidValueError {
+  return new InvalidValueError(
+    `The file is larger than ${MAX_UPDATE_BYTES / 1024 ** 3} GiB, so it is not an update file`,
+  );
 }

@@ -144,6 +144,13 @@ export class Setup {
     await this.run('administrator', source, (operation) => this.addUser(operation, request));
   }
 
+  /** Runs `install`, which hands an update file to the installer of a machine that is in no cluster. */
+  async update(source: string, install: () => Promise<void>): Promise<void> {
+    if (this.stage() !== 'new') throw stageChanged();
+    this.failure = undefined;
+    await this.audited({ source }, { action: 'update.upload', target: hostname() }, install);
+  }
+
   /** Rolls back the running bootstrap or join, unless it has already completed. */
   cancel(): void {
     const reason = 'The operation was canceled';
@@ -249,7 +256,7 @@ export class Setup {
 
   /** The router cannot write the entries, because the caller is anonymous to it, and may leave before the outcome. */
   private async audited(
-    { source }: Operation,
+    { source }: Pick<Operation, 'source'>,
     what: { readonly action: string; readonly target: string; readonly detail?: string },
     change: () => Promise<unknown>,
   ): Promise<void> {

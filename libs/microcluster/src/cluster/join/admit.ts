@@ -158,7 +158,8 @@ export async function admitMember(
     .map(([name, pair]): [string, WireKeyPair] => [name, wireOf(pair)]);
   const names = dnsNamesOf(joiner.certificate);
   await failpoints.reach('admission:checked');
-  const admission = async ({ members, tokens, removals, rebuild, schemaState }: Tables) => {
+  const admission = async ({ members, tokens, removals, rebuild, update, schemaState }: Tables) => {
+    await update.requireNoRollout('join the cluster');
     await removals.forget(joiner.name);
     const token = await tokens.reserve(joiner.secret, joiner.certificate, currentDate());
     requireTokenName(token, joiner.name, names);

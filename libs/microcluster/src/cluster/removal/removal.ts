@@ -192,6 +192,7 @@ export class Removal {
       case 'done':
         return 'done';
       case 'step-down':
+        await this.requireNoRollout(request);
         if (isWaiting)
           throw new MicroclusterError('DATABASE_NOT_OPEN', {
             reason: daemon.databaseStatus().text,
@@ -199,9 +200,16 @@ export class Removal {
         await runtime.opened.transferLeadership(signal);
         return 'stepped-down';
       case 'remove':
+        await this.requireNoRollout(request);
         if (isWaiting) await this.requireRemovable(decision.target, { ...request, signal });
         return { ...decision.target, isWithdrawal: request.isWithdrawal ?? false };
     }
+  }
+
+  /** A member may always roll back its own join. */
+  private async requireNoRollout({ isWithdrawal }: RemovalRequest): Promise<void> {
+    if (isWithdrawal === true) return;
+    await this.deps.coreTables.read(({ update }) => update.requireNoRollout('remove a member'));
   }
 
   /** Bounds a step that runs none of the application's code. */

@@ -1,6 +1,7 @@
 /** Applies pending `contract` migrations on the leader, once every member serves with a release that has them. */
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import type { OwnerVersions, SchemaState } from '../../database/migrations/apply/schema-state.js';
+import type { UpdateTable } from '../../database/tables/update-table.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { Peers } from '../peers/peers.js';
 import { RECHECK_MS } from './await-upgrade.js';
@@ -24,6 +25,12 @@ export interface ContractRunnerDeps {
   readonly upgrades: UpgradeCoordinator;
   readonly notices: UpgradeNotices;
   readonly peers: Peers;
+  readonly coreTables: {
+    read<T>(
+      work: (tables: { update: UpdateTable }) => Promise<T>,
+      options: { signal: AbortSignal },
+    ): Promise<T>;
+  };
 }
 
 export class ContractRunner {
@@ -49,13 +56,15 @@ export class ContractRunner {
 
   /** @returns the milliseconds until the next round, or `undefined` if no migration is pending */
   private async round(signal: AbortSignal): Promise<number | undefined> {
-    const { args, cluster, daemon, peers, upgrades } = this.deps;
+    const { args, cluster, coreTables, daemon, peers, upgrades } = this.deps;
     const state = await upgrades.state(signal);
     if (pendingVersions(upgrades, state).size === 0) return undefined;
     const due = dueContracts(upgrades, state);
     if (due.size === 0) return BLOCKED_MS;
     if (!daemon.isReady) return DUE_MS;
     if (!(await cluster.isLeader())) return BLOCKED_MS;
+    // A rollout can be rolled back until it has ended.
+    if (await coreTables.read(({ update }) => update.activeVersion(), { signal })) return DUE_MS;
     if (!(await this.areOthersServing(state, due, signal))) return DUE_MS;
     try {
       await upgrades.applyContracts(signal);

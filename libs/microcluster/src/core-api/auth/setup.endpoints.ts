@@ -1,4 +1,5 @@
 /** The routes of the console's setup page (protocol.md, "Setup"). The setup code is their only credential. */
+import { unescape } from 'node:querystring';
 import { Injectable } from '@nestjs/common';
 import type { z } from 'zod';
 import { SetupCode } from '../../auth/setup/setup-code.js';
@@ -7,11 +8,14 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
+import { Updates } from '../../operations/update/updates.js';
 import { parseForm } from '../../protocol/parse-body.js';
 import { PUBLIC } from '../../protocol/scopes.js';
 import {
+  SETUP_CODE_HEADER,
   SETUP_LINK_PATH,
   SETUP_PATH,
+  SETUP_UPDATE_PATH,
   setupAdministratorSchema,
   setupBootstrapSchema,
   setupCodeSchema,
@@ -39,6 +43,7 @@ export class SetupEndpoints {
     private readonly code: SetupCode,
     private readonly server: ManagementServer,
     private readonly daemon: Daemon,
+    private readonly updates: Updates,
   ) {}
 
   @CoreRoute('GET', SETUP_LINK_PATH, {
@@ -80,7 +85,21 @@ export class SetupEndpoints {
         this.daemon.requestExit(new MicroclusterError('FAILED', { reason })),
       );
     }
-    return status;
+    const update = await this.updates.setupStatus();
+    return { ...status, ...(update && { update }) };
+  }
+
+  @CoreRoute('POST', SETUP_UPDATE_PATH, {
+    ...ON_SETUP_PAGE,
+    streamsBody: true,
+    doc: {
+      summary: `Install the update file in the request body, with the setup code in the header ${SETUP_CODE_HEADER}`,
+    },
+  })
+  async update(request: CoreRequest): Promise<void> {
+    const code = unescape(String(request.headers[SETUP_CODE_HEADER] ?? ''));
+    await this.authorize({ source: request.source, body: { code } }, setupCodeSchema);
+    await this.setup.update(request.source, () => this.updates.installAlone(request));
   }
 
   @CoreRoute('POST', `${SETUP_PATH}/bootstrap`, {
@@ -129,7 +148,7 @@ export class SetupEndpoints {
    * @throws MicroclusterError `CONFLICT` unless the setup is open; the errors of {@link SetupCode.verify}
    */
   private async authorize<Schema extends z.ZodType>(
-    { body, source }: CoreRequest,
+    { body, source }: Pick<CoreRequest, 'body' | 'source'>,
     schema: Schema,
   ): Promise<z.output<Schema>> {
     if (!(await this.setup.isOpen())) {

@@ -7,6 +7,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { CoreTables } from '../../cluster/records/core-tables.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { MAX_TRANSACTION_BYTES } from '../../database/engine/memory-model.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
@@ -72,6 +73,7 @@ export class RestoreEndpoints {
     private readonly backups: ScheduledBackups,
     private readonly announcer: RestoreAnnouncer,
     private readonly watcher: RestoreWatcher,
+    private readonly coreTables: CoreTables,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -158,6 +160,9 @@ export class RestoreEndpoints {
     );
     try {
       const combined = anySignal(signal, this.daemon.drained);
+      await this.coreTables.read(({ update }) => update.requireNoRollout('restore a backup'), {
+        signal: combined,
+      });
       // A browser states only the length. A version 1 backup is larger than its pages, but never this large.
       const [stated, length] = [statedDataSize(query), Number(headers['content-length'])];
       const size = stated ?? (length > MAX_TRANSACTION_BYTES ? length : 0);

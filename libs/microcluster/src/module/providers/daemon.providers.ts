@@ -18,6 +18,7 @@ import { REPAIR_PROVIDERS } from './repair.providers.js';
 import { RESTORE_PROVIDERS } from './restore.providers.js';
 import { STATE_PROVIDERS } from './state.providers.js';
 import { STATUS_PROVIDERS } from './status.providers.js';
+import { UPDATE_PROVIDERS } from './update.providers.js';
 import { USER_PROVIDERS } from './user.providers.js';
 
 /**
@@ -45,4 +46,5 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...USER_PROVIDERS,
   ...REPAIR_PROVIDERS,
   ...STATUS_PROVIDERS,
+  ...UPDATE_PROVIDERS,
 ];

@@ -174,6 +174,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
     upgrades: UpgradeCoordinator,
     notices: UpgradeNotices,
     peers: Peers,
+    coreTables: CoreTables,
   }),
   provide(MemberList, {
     args: DAEMON_ARGS,

@@ -7,6 +7,7 @@ import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
 import type { PendingResponses } from '../../cluster/removal/pending-responses.js';
 import { PendingRestoresTable } from '../../database/tables/pending-restores-table.js';
 import { UpdateLockTable } from '../../database/tables/update-lock-table.js';
+import { UpdateTable } from '../../database/tables/update-table.js';
 import { isClientError } from '../../errors/client-error.js';
 import type { CoreRequest } from '../../http/core-router/core-route.js';
 import { RESTORE_NOTICE_PATH, restoreNoticeReplySchema } from '../../protocol/restore.js';
@@ -42,6 +43,7 @@ export class RestoreAnnouncer {
     const id = randomUUID();
     return {
       record: async (executor) => {
+        await new UpdateTable(executor).requireNoRollout('restore a backup');
         afterReply(responses.expect());
         afterReply(() => this.releaseTurn(id));
         await new PendingRestoresTable(executor).record(id);

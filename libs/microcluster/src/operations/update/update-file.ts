@@ -10,7 +10,7 @@ import { Header } from 'tar';
 import { z } from 'zod';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { UpdateConfig } from '../../protocol/installer.js';
-import { MAX_UPDATE_BYTES, UPDATE_FILE_EXTENSION } from '../../protocol/updates.js';
+import { MAX_UPDATE_BYTES, UPDATE_FILE_EXTENSION, updateTooLarge } from '../../protocol/updates.js';
 
 export const MANIFEST_ENTRY = 'manifest.json';
 /** Each line is an Ed25519 signature of the manifest's bytes, in Base64. One by a trusted key is enough. */
@@ -118,12 +118,6 @@ export function notNewer(version: string, installed: string): InvalidValueError 
     version === installed
       ? `Version ${version} is already installed`
       : `The update file has version ${version}, which is older than the installed ${installed}. Choose a newer file`,
-  );
-}
-
-export function updateTooLarge(): InvalidValueError {
-  return new InvalidValueError(
-    `The file is larger than ${MAX_UPDATE_BYTES / 1024 ** 3} GiB, so it is not an update file`,
   );
 }
 
