@@ -126,17 +126,25 @@ describe('the plan', () => {
     expect(blocked.problems).toEqual([
       { member: 'c3', message: 'The package needs dnsmasq', log: [] },
     ]);
-    expect(await send('start', blocked)).toMatchObject({ status: 409, error: /needs dnsmasq/ });
+    expect(await send('start', blocked)).toMatchObject({
+      status: 409,
+      error: expect.stringMatching(/needs dnsmasq/),
+    });
   });
 
   it('is blocked while a member is offline, and can be discarded', async () => {
     await members[2].stop();
     const blocked = await plan('1.1.0', 'blocked');
-    expect(blocked.problems).toMatchObject([{ member: 'c3', message: /offline/ }]);
+    expect(blocked.problems).toMatchObject([
+      { member: 'c3', message: expect.stringMatching(/offline/) },
+    ]);
     expect((await send('start', blocked)).status).toBe(409);
     members[2].spawn();
     const { plan: ready } = await until({ plan: { state: 'ready', notes: 'Notes' } });
-    expect(ready.effects).toMatchObject({ online: true, dry_run: /can be applied: 2, 3/ });
+    expect(ready.effects).toMatchObject({
+      online: true,
+      dry_run: expect.stringMatching(/can be applied: 2, 3/),
+    });
 
     expect((await send('cancel', ready)).metadata.plan).toBeNull();
     expect((await send('start', ready)).error).toMatch(/replaced or discarded/);
@@ -239,7 +247,7 @@ describe('an online rollout', () => {
     holdAll();
     await start('1.3.0');
     await holdAfter(0);
-    const leader = await cluster.leader();
+    const leader = await cluster.leader(members);
     await leader.kill();
     release();
     leader.spawn();
@@ -253,7 +261,10 @@ describe('a waiting upgrade', () => {
   it('can be canceled while two members wait', async () => {
     holdAll();
     const planned = await start('2.0.0');
-    expect(planned.effects).toMatchObject({ online: false, rollback: /a rollback is impossible/ });
+    expect(planned.effects).toMatchObject({
+      online: false,
+      rollback: expect.stringMatching(/a rollback is impossible/),
+    });
     await holdAfter(1);
     await send('cancel', planned);
     await until({ rollout: { state: 'rolled-back' }, ...everywhere('1.3.0') });
@@ -268,6 +279,6 @@ describe('a waiting upgrade', () => {
 
   it('is blocked by a migration that fails in the dry run', async () => {
     const { problems } = await plan('2.1.0', 'blocked');
-    expect(problems).toMatchObject([{ message: /dry run has failed/ }]);
+    expect(problems).toMatchObject([{ message: expect.stringMatching(/dry run has failed/) }]);
   });
 });

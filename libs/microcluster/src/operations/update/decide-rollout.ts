@@ -191,7 +191,7 @@ export function end(
 ): Step {
   const ok = state === 'completed';
   return {
-    change: { state, turn: null, ...(failure && { failure }) },
+    change: { state, turn: null, ...((ok || failure) && { failure: failure ?? null }) },
     commits: ok,
     outcome: { action: 'update.finish', target: version, ok },
   };

@@ -3,6 +3,7 @@ import type { StoredUpload, UpdateRecord } from '../../database/tables/update-ta
 import type { DryRunReport, InstallerPhase, InstallerStatus } from '../../protocol/installer.js';
 import {
   isActive,
+  rolloutSchema,
   type UpdateFailure,
   type UpdatePlan,
   type UpdateStatus,
@@ -65,15 +66,15 @@ function describeRollout(
   members: Members,
 ): UpdateStatus['rollout'] {
   if (rollout === undefined) return null;
-  const { id, version, state, started_by, started_at, ended_at, backup, canceled_by, failure } =
-    rollout;
-  const isRunning = state === 'updating' || state === 'rolling-back';
-  const decision = isRunning ? decideRollout(rollout, committed === id, members) : {};
-  const isFinal = committed === id || hasMigrated(rollout, members);
+  const isCommitted = committed === rollout.id;
+  const isRunning = isActive(rollout) && rollout.state !== 'backing-up';
+  const decision = isRunning ? decideRollout(rollout, isCommitted, members) : undefined;
+  const paused = decision !== undefined && 'paused' in decision ? decision.paused : null;
+  const isFinal = isCommitted || hasMigrated(rollout, members);
   return {
-    ...{ id, version, state, started_by, started_at, ended_at, backup, canceled_by, failure },
-    paused: 'paused' in decision ? (decision.paused as string | null) : null,
-    can_cancel: isActive(rollout) && !isFinal && canceled_by === null,
+    // The schema removes the fields that only the members use.
+    ...rolloutSchema.parse({ ...rollout, paused }),
+    can_cancel: isActive(rollout) && !isFinal && rollout.canceled_by === null,
   };
 }
 
@@ -103,7 +104,6 @@ function describePlan(upload: StoredUpload, members: Members, hasBackups: boolea
     const message = 'The member has changed before its dry run; upload the file again';
     problems.push({ member: tester, message, log: [] });
   }
-  // Report a problem only with all the others, because a member is often unhealthy just while it checks the file.
   const state = isChecking ? 'checking' : problems.length > 0 ? 'blocked' : 'ready';
   const effects = dryRun === undefined ? null : effectsOf(dryRun, members, hasBackups);
   return { id, version, notes, state, problems, effects };

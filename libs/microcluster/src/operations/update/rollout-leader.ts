@@ -125,7 +125,7 @@ export class RolloutLeader {
       action,
       target,
       outcome: ok ? 'succeeded' : 'failed',
-      detail: `The update to ${version} is ${state === 'failed' ? 'over' : state.replace('-', ' ')}`,
+      detail: `version ${version}, state ${state}`,
       source: identity.address,
     });
   }

@@ -18,7 +18,7 @@ import {
 } from '../../database/tables/update-table.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
-import type { InstallerRequest } from '../../protocol/installer.js';
+import { UNFINISHED_PHASES, type InstallerRequest } from '../../protocol/installer.js';
 import { isActive } from '../../protocol/updates.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { decideRequest } from './decide-request.js';
@@ -55,6 +55,7 @@ export class UpdateFollower {
   onRollout: (rollout: StoredRollout, signal: AbortSignal) => Promise<void> = async () => {};
   /** Keeps a round from deleting or replacing a file whose upload is not recorded yet. */
   private readonly queue = new SerialQueue();
+  /** `firstAt` is when the idle installer first had the request, and `Infinity` until it is written. */
   private sent: { request: InstallerRequest; firstAt: number; lastAt: number } | undefined;
   private readonly loop = new BackgroundLoop({
     round: (signal) => this.round(signal),
@@ -66,12 +67,13 @@ export class UpdateFollower {
   constructor(private readonly deps: UpdateFollowerDeps) {
     deps.lifecycle.onTransition(({ name }) => {
       if (name === 'stopping') void this.loop.stop();
-      else this.wake();
+      else if (deps.installer.unsupported === null) this.wake();
     });
   }
 
+  /** Also wakes a member without an installer, which may be the leader that has to end a rollout. */
   wake(): void {
-    if (this.deps.installer.unsupported === null) this.loop.wake();
+    this.loop.wake();
   }
 
   async read(signal: AbortSignal): Promise<UpdateRecord> {
@@ -85,12 +87,12 @@ export class UpdateFollower {
   }
 
   private async round(signal: AbortSignal): Promise<number | undefined> {
-    const { lifecycle } = this.deps;
+    const { lifecycle, installer } = this.deps;
     const isMember = lifecycle.databaseStatus().transactions;
     if (!isMember && lifecycle.name !== 'not-initialised') return undefined;
     const { rollout } = await this.queue.run(async () => {
       const record = isMember ? await this.read(signal) : EMPTY_UPDATE_RECORD;
-      await this.follow(record, signal);
+      if (installer.unsupported === null) await this.follow(record, signal);
       return record;
     }, signal);
     if (rollout === undefined || !isActive(rollout))
@@ -107,7 +109,11 @@ export class UpdateFollower {
     const isOpen = lifecycle.databaseStatus().open;
     const facts = { name: identity.name, version: installer.version, isOpen, status };
     const request = this.standalone ?? decideRequest(record, facts);
-    if (request !== undefined) return this.send(request, record.upload, signal);
+    if (request !== undefined) {
+      const isWorking =
+        status?.phase === 'checking' || (status && UNFINISHED_PHASES.has(status.phase));
+      return this.send(request, record.upload, isWorking === true, signal);
+    }
     this.sent = this.problem = undefined;
     if (record.upload === undefined && status?.phase !== 'checking') await installer.discardFile();
   }
@@ -115,6 +121,7 @@ export class UpdateFollower {
   private async send(
     request: InstallerRequest,
     upload: StoredUpload | undefined,
+    isWorking: boolean,
     signal: AbortSignal,
   ): Promise<void> {
     const { installer } = this.deps;
@@ -125,7 +132,7 @@ export class UpdateFollower {
       if (request.action === 'check' && upload !== undefined && firstAt === Infinity)
         await this.obtain(upload, anySignal(signal, timeLimit(COPY_TIMEOUT_MS)));
       await installer.request(request);
-      firstAt = Math.min(firstAt, performance.now());
+      if (isWorking || firstAt === Infinity) firstAt = performance.now();
       if (performance.now() - firstAt > RESPONSE_TIMEOUT_MS) {
         const unit = `${installer.requireConfig().name}-update`;
         throw new Error(
