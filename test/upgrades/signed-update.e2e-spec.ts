@@ -45,7 +45,7 @@ const call = (method, path, body?) =>
   eventually(`a response to ${path}`, TIMEOUT_MS, async () => {
     for (const member of members.filter((it) => it.isRunning())) {
       const response = await member.request(method, path, body).catch(() => undefined);
-      if (response !== undefined && response.status !== 503) return response as any;
+      if (response !== undefined && response.status !== 503) return response;
     }
     throw new Error('no member responds');
   });
@@ -65,7 +65,8 @@ const upload = async (version) =>
 const send = (action, { id }) => call('POST', `/core/1.0/update/${action}`, { id });
 const versions = (...all) => ({ members: all.map((version) => ({ version })) });
 const everywhere = (version) => versions(version, version, version);
-const schema = async () => ((await updatesAt(members[0])) as number[])[1];
+const schema = () =>
+  eventually('the schema', TIMEOUT_MS, async () => (await updatesAt(members[0]))[1]);
 
 async function plan(version, state = 'ready') {
   expect((await upload(version)).error).toBe('');
@@ -84,7 +85,7 @@ async function holdAfter(count) {
     const installer = await eventually('an installation', TIMEOUT_MS, () => {
       const found = installers.find((it) => it.holds && it.status?.phase === 'observing');
       expect(found).toBeDefined();
-      return found!;
+      return found;
     });
     if (done === count) return installer;
     installer.holds = false;
@@ -161,7 +162,7 @@ describe('an online rollout', () => {
     holdAll();
     await start('1.1.0');
     const second = await holdAfter(1);
-    const last = installers.find((it) => it.status.phase === 'checked')!;
+    const last = installers.find((it) => it.status.phase === 'checked');
     last.failsToStart = 'The check "dns" fails';
     second.holds = false;
     const { rollout } = await until({ rollout: { state: 'rolled-back' }, ...everywhere('1.0.0') });
@@ -220,7 +221,7 @@ describe('an online rollout', () => {
     holdAll();
     const planned = await start('1.2.0');
     const second = await holdAfter(1);
-    const dead = installers.find((it) => it.status.phase === 'installed')!;
+    const dead = installers.find((it) => it.status.phase === 'installed');
     const daemon = members[installers.indexOf(dead)];
     await daemon.kill();
     second.holds = false;

@@ -19,7 +19,7 @@ class Machine {
   isBroken = false;
   installations = 0;
   request;
-  status: any = { id, phase: 'checked', standalone: false, error: null, log: [] };
+  status = { id, phase: 'checked', standalone: false, error: null, log: [] };
 
   constructor(
     readonly name: string,
@@ -68,7 +68,7 @@ class Cluster {
   }
 
   get rollout() {
-    return this.record.rollout!;
+    return this.record.rollout;
   }
 
   get hasQuorum() {
@@ -81,7 +81,7 @@ class Cluster {
     );
   }
 
-  survey(): any[] {
+  survey() {
     return this.machines.map((machine) => ({
       name: machine.name,
       isLeader: machine === this.leader,
@@ -100,7 +100,7 @@ class Cluster {
     }));
   }
 
-  decide(): any {
+  decide() {
     return decideRollout(this.rollout, this.record.committed === id, this.survey());
   }
 
@@ -156,7 +156,8 @@ it('ends every online rollout with one release on all members, and restarts one 
       else if (chance < 0.6) cluster.follow(machine);
       else if (!machine.isDead) machine.install();
       const restarting = machines.filter((it) => it.isRestarting).length;
-      if (!hasDied && restarting > 1) expect.fail(`Seed ${seed} restarts ${restarting} members`);
+      if (!hasDied && restarting > 1)
+        throw new Error(`Seed ${seed} restarts ${restarting} members`);
     }
     for (const machine of machines) machine.isDead = false;
     cluster.settle();
