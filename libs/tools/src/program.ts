@@ -119,11 +119,36 @@ export function createProgram(): Command {
         .choices(['xz', 'gzip', 'none'])
         .default('xz'),
     )
+    .addOption(signingKeyOption('also write an update file, signed with this private key'))
+    .option('--notes <file>', 'a text file with the release notes for the update file')
     .option('--no-build', 'do not run the build script first')
     .option('--no-check', 'do not run "migration check"')
     .action(async (flags) => (await import('./commands/deb.js')).run(flags));
 
+  const update = program.command('update').description('Make signed update files for customers');
+
+  update
+    .command('generate-key')
+    .description('Write a private key for signing updates, and print its public key')
+    .argument('<file>', 'a new file outside the project')
+    .action(async (file) => (await import('./commands/update.js')).generateKey(file));
+
+  update
+    .command('sign')
+    .description('Write a signed update file from Debian packages')
+    .argument('<packages...>', 'the .deb files of one release, one for each architecture')
+    .addOption(signingKeyOption('the private key').makeOptionMandatory())
+    .option('--notes <file>', 'a text file with the release notes')
+    .option('--out <folder>', "the folder for the update file (default: the first package's)")
+    .action(async (files, flags) => (await import('./commands/update.js')).sign(files, flags));
+
   return program;
+}
+
+function signingKeyOption(description: string): Option {
+  return new Option('--signing-key <file>', `${description} (repeatable)`)
+    .env('MICROCLUSTER_SIGNING_KEY_FILE')
+    .argParser(collect);
 }
 
 function collect(value: string, earlier: readonly string[] = []): string[] {

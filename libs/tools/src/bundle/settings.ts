@@ -5,6 +5,7 @@ import { publicKeySchema } from '@microcluster/nest/internal/updates';
 import { z } from 'zod';
 import type { Project } from '../project.js';
 import { ToolError } from '../tool-error.js';
+import { hasPrivateKey } from './signing-keys.js';
 
 /** The name is used for files, a Debian package, a systemd unit and a user, and needs no quoting in any of them. */
 const NAME = /^[a-z][a-z0-9-]{0,30}[a-z0-9]$/;
@@ -20,6 +21,14 @@ const projectPath = z
 
 const packageName = z.string().regex(/^(@\w[\w.-]*\/)?\w[\w.-]*$/, 'Expected a package name');
 
+/** The messages omit the value, which may be a private key. */
+const updateKey = z.string().refine((text) => publicKeySchema.safeParse(text).success, {
+  error: ({ input }) =>
+    hasPrivateKey(String(input))
+      ? 'Expected a public key, but this is a private key. Remove it, and generate a new key if you have committed or shared this file'
+      : 'Expected "ed25519:" and 43 characters, as "microcluster update generate-key" prints them',
+});
+
 const manifestSchema = z.object({
   microcluster: z
     .strictObject({
@@ -30,7 +39,7 @@ const manifestSchema = z.object({
       external: z.array(packageName).default([]),
       depends: z.array(z.string().regex(/^[a-z0-9].*$/, 'Expected a Debian package')).default([]),
       system: projectPath.optional(),
-      updateKeys: z.array(publicKeySchema).default([]),
+      updateKeys: z.array(updateKey).default([]),
     })
     .prefault({}),
 });

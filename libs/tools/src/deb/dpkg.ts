@@ -121,7 +121,7 @@ async function isElf(path: string): Promise<boolean> {
   return ELF_MAGIC.equals(await buffer(createReadStream(path, { end: ELF_MAGIC.length - 1 })));
 }
 
-async function run(
+export async function run(
   program: string,
   args: readonly string[],
   options: Pick<ExecFileOptions, 'cwd' | 'env'> = {},
