@@ -21,6 +21,10 @@ const MAX_MANIFEST_BYTES = 1024 * 1024;
 const MAX_SIGNATURES_BYTES = 4096;
 /** tar fills its last record with zeros. */
 const MAX_PADDING_BYTES = 64 * 1024;
+const CHUNK_BYTES = 256 * 1024;
+/** Node's Base64 decoder and tar's checksum parser both skip stray bytes, so require the exact forms. */
+const SIGNATURE_LINES = /(?<=^|\n)[A-Za-z\d+/]{85}[AQgw]==\n/g;
+const HEADER_CHECKSUM = /^.{148}[0-7]{6}(?: \0|\0 )/s;
 const KEY_PREFIX = 'ed25519:';
 const DPKG_TIMEOUT_MS = 30_000;
 
@@ -76,7 +80,7 @@ export async function verifyUpdateFile(
       `The update file has no signature that this release of ${name} trusts. It was changed, is for another product, or was signed with another key. Download it again from the vendor`,
     );
   }
-  const manifest = manifestSchema.safeParse(JSON.parse(signed.toString())).data;
+  const manifest = manifestSchema.safeParse(jsonOf(signed)).data;
   if (manifest === undefined) {
     throw new InvalidValueError(
       'The update file has a format that this release cannot read. Install an earlier update first',
@@ -121,20 +125,37 @@ export function notNewer(version: string, installed: string): InvalidValueError 
   );
 }
 
-/** The bytes of `range`. The file stays open. */
+/** The bytes of `range`. Uses no stream, which would close the file if the caller stops early. */
 export async function* readRange(file: FileHandle, range: ByteRange): AsyncGenerator<Buffer> {
-  if (range.size === 0) return;
-  const { start } = range;
-  yield* file.createReadStream({ start, end: start + range.size - 1, autoClose: false });
+  const end = range.start + range.size;
+  for (let position = range.start; position < end;) {
+    const chunk = Buffer.alloc(Math.min(CHUNK_BYTES, end - position));
+    const { bytesRead } = await file.read(chunk, { position });
+    if (bytesRead === 0) throw truncated();
+    position += bytesRead;
+    yield chunk.subarray(0, bytesRead);
+  }
 }
 
 function isSignedBy(keys: readonly string[], signed: Buffer, signatures: Buffer): boolean {
   return keys.some((text) => {
     const jwk = { kty: 'OKP', crv: 'Ed25519', x: text.slice(KEY_PREFIX.length) };
     const key = createPublicKey({ key: jwk, format: 'jwk' });
-    const lines = signatures.toString().split('\n');
+    const lines = signatures.toString().match(SIGNATURE_LINES) ?? [];
     return lines.some((line) => verify(null, signed, key, Buffer.from(line, 'base64')));
   });
+}
+
+function jsonOf(bytes: Buffer): unknown {
+  try {
+    return JSON.parse(bytes.toString());
+  } catch {
+    return undefined;
+  }
+}
+
+function truncated(): InvalidValueError {
+  return new InvalidValueError('The update file is truncated. Download it again');
 }
 
 function damaged(): InvalidValueError {
@@ -180,9 +201,7 @@ class Archive {
   }
 
   async read({ start, size }: ByteRange): Promise<Buffer> {
-    if (start + size > this.size) {
-      throw new InvalidValueError('The update file is truncated. Download it again');
-    }
+    if (start + size > this.size) throw truncated();
     return (await this.file.read(Buffer.alloc(size), 0, size, start)).buffer;
   }
 
@@ -198,6 +217,7 @@ class Archive {
 }
 
 function headerOf(block: Buffer): Header {
+  if (!HEADER_CHECKSUM.test(block.toString('latin1'))) throw damaged();
   try {
     return new Header(block);
   } catch {
