@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { readProject } from '../project.js';
 import { folderWith } from './folder.fixture.js';
@@ -12,6 +13,17 @@ describe('shippingSettings', () => {
   it("uses the project's command line if it has one", async () => {
     expect(await settingsOf({})).toMatchObject({ name: 'notes', cli: undefined });
     expect(await settingsOf({}, { 'dist/cli.js': '' })).toMatchObject({ cli: 'dist/cli.js' });
+  });
+
+  it('does not repeat a private key that is listed as an update key', async () => {
+    const { privateKey } = generateKeyPairSync('ed25519');
+    const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+    const line = pem.split('\n')[1];
+    for (const key of [pem, line, `ed25519:${line}`]) {
+      const error = await settingsOf({ microcluster: { updateKeys: [key] } }).catch(String);
+      expect(error).toContain('this is a private key');
+      expect(error).not.toContain(line.slice(-20));
+    }
   });
 
   it.each([

@@ -19,6 +19,11 @@ export async function signPackages(
         `${first.path} is ${name} ${version}, but ${other.path} is ${other.name} ${other.version}. Pass the packages of one release.`,
       );
     }
+    if (new Set(other.updateKeys).symmetricDifference(new Set(updateKeys)).size > 0) {
+      throw new ToolError(
+        `${first.path} and ${other.path} list different keys in "microcluster.updateKeys". Build both from the same source.`,
+      );
+    }
     const same = packages.slice(0, index).find((it) => it.architecture === other.architecture);
     if (same !== undefined) {
       throw new ToolError(

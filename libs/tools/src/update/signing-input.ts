@@ -63,7 +63,7 @@ async function readNotes(file: string): Promise<string> {
 
 async function readText(file: string, what: string): Promise<string> {
   // A CI system's secret variable often holds the key itself, which an error must not copy into the log.
-  if (hasPrivateKey(file)) {
+  if (hasPrivateKey(file) || hasPrivateKey(Buffer.from(file, 'base64').toString())) {
     throw new ToolError(`Pass the path of a file with ${what}, not the text of a private key.`);
   }
   try {
