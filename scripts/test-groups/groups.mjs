@@ -267,6 +267,7 @@ export const GROUPS = {
       'libs/create/template/',
       'libs/tools/src/bundle/',
       'libs/tools/src/deb/',
+      'libs/tools/src/update/',
       'test/package/broken-engine.ts',
       'test/package/generated-project.ts',
       'test/package/throwaway-root.ts',
