@@ -3,6 +3,7 @@
 export const PRODUCT_NAME = metaContent('application-name');
 export const HAS_USERS = metaContent('has-users') === 'true';
 export const HAS_SETUP = metaContent('has-setup') === 'true';
+export const HAS_UPDATES = metaContent('has-updates') === 'true';
 export const APPLICATION_PAGES_FIRST = metaContent('application-pages-first') === 'true';
 /** Such as `pages/records`. Empty if the first page of the menu is the start page. */
 export const START_ROUTE = metaContent('start-route');

@@ -85,7 +85,15 @@ export class ConsoleFiles implements OnModuleInit {
     const { FILES } = await import('#built-files');
     const logo = await this.readLogo();
     const { hasUsers, hasSetup } = this.server;
-    const values = { ...this.branding, hasUsers, hasSetup, startRoute: this.startRoute() };
+    // Only a package with a signing key sets the variable.
+    const hasUpdates = Boolean(process.env['MICROCLUSTER_UPDATE_CONFIG']);
+    const values = {
+      ...this.branding,
+      hasUsers,
+      hasSetup,
+      hasUpdates,
+      startRoute: this.startRoute(),
+    };
     const page = FILES['index.html'].replace(/\{\{(\w+)\}\}/g, (_, name: keyof typeof values) =>
       escapeHtml(String(values[name])),
     );

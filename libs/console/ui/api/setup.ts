@@ -5,10 +5,13 @@ import { ApiError, APPLICATION_TIMEOUT_MS, request, token } from './client.js';
 import { Resource } from './resource.js';
 import { logIn, logoutNotice, sessionCheck } from './session.js';
 import { stored } from './storage.js';
+import { upload, type UploadOptions } from './upload.js';
 
 const PATH = 'core/1.0/setup';
 const POLL_MS = 1_000;
 const STATUS_TIMEOUT_MS = 10_000;
+/** How long a daemon may take to start during an update. After that, a closed setup means that the machine is a member. */
+const RESTART_MS = 5 * 60_000;
 
 export const setupCode = stored('setup-code', 'sessionStorage');
 
@@ -78,20 +81,48 @@ export function cancelSetup(): Promise<void> {
   return post('cancel', {});
 }
 
+/** Has the machine install an update file. @throws ApiError */
+export async function installUpdate(options: UploadOptions): Promise<void> {
+  const code = encodeURIComponent(setupCode.current.peek() ?? '');
+  await upload(`${PATH}/update`, {
+    ...options,
+    headers: { ...options.headers, 'X-Setup-Code': code },
+  });
+  const { data } = setup;
+  // Do not wait for the next poll, because the daemon may stop first.
+  if (typeof data === 'object' && data.update !== undefined)
+    setup.set({
+      ...data,
+      update: { ...data.update, progress: 'Checking the file', failure: null },
+    });
+}
+
+/** The step of the installation that the machine has last reported. */
+export function updateProgress(): string | undefined {
+  return (typeof setup.data === 'object' && setup.data.update?.progress) || undefined;
+}
+
 async function loadSetup(signal: AbortSignal): Promise<SetupStatus | 'closed' | 'needs-code'> {
   const { open } = await request<SetupState>('GET', PATH, { signal });
   const code = setupCode.current.peek();
+  const wasUpdating = updateProgress() !== undefined;
+  const isRestarting = wasUpdating && Date.now() - setup.loadedAt < RESTART_MS;
   if (!open) {
+    if (isRestarting) throw new ApiError('The daemon is restarting', 503);
     // Keep the code, because the machine also closes the setup while its daemon restarts.
     if (code !== undefined) logoutNotice.value ??= 'This machine is in a cluster, or is starting.';
     return 'closed';
   }
   if (code === undefined) return 'needs-code';
   try {
-    return await post<SetupStatus>('status', {}, { signal, timeoutMs: STATUS_TIMEOUT_MS });
+    const status = await post<SetupStatus>('status', {}, { signal, timeoutMs: STATUS_TIMEOUT_MS });
+    // Load the console of the new release.
+    if (wasUpdating && status.update?.progress === null && status.update.failure === null)
+      location.reload();
+    return status;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.status === 409) return 'closed';
+    if (error.status === 409 && !isRestarting) return 'closed';
     if (error.status !== 401 && error.status !== 429) throw error;
     // Drop the code, because each further poll would count as a guess.
     if (code === setupCode.current.peek()) setupCode.set(undefined);

@@ -1,15 +1,16 @@
 /** Says that the serving member does not respond or has no database, and links to the other members. */
 import type { HandOver, Session } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
-import { request } from '../api/client.js';
+import { isDatabaseDown, request } from '../api/client.js';
 import { clockOffsetMs, now } from '../api/clock.js';
 import { useOverview } from '../api/overview.js';
 import { useLoader } from '../api/resource.js';
 import { isDisconnected, sessionCheck } from '../api/session.js';
+import { isRunning, update } from '../api/update.js';
 import { Notice } from '../components/notice.js';
 import { formatTime } from '../format.js';
-import { DatabaseBanner } from './database-banner.js';
-import { isPageAt } from './router.js';
+import { DatabaseBanner, useDatabaseCheck } from './database-banner.js';
+import { isAt, isPageAt } from './router.js';
 
 /** Well below the lifetime of a hand-over link. */
 const RENEW_MS = 30_000;
@@ -19,9 +20,10 @@ const MAX_LINKS = 4;
 export function ConnectionBanner(props: {
   readonly session: Session;
   readonly isOnOverview: boolean;
-}): JSX.Element {
+}): JSX.Element | null {
   const { session, isOnOverview } = props;
   const overview = useOverview().data;
+  useDatabaseCheck();
   // Load the links in advance, while the member still responds.
   const sessionTransfers = useLoader(
     session.kind === 'session' ? 'hand-overs' : undefined,
@@ -53,15 +55,33 @@ export function ConnectionBanner(props: {
     </a>
   ));
   const isOnVirtualAddress = overview?.virtual_addresses.some(({ address }) => isPageAt(address));
+  const serving = overview?.member ?? session.member;
+  const reloadHint =
+    isOnVirtualAddress === true &&
+    " If it does not, reload it to accept the next member's certificate. You stay logged in.";
+  if (isAt(['updates']) && isRunning(update.data?.rollout)) {
+    const isSilent = isDisconnected.value || update.error !== undefined;
+    if (!isSilent && !isDatabaseDown.value) return null;
+    return (
+      <Notice>
+        <p role="status">
+          {isSilent
+            ? `${serving} is restarting. This page shows the progress of ${formatTime(update.loadedAt)}, and continues automatically.`
+            : `The database is unavailable on ${serving} at this step of the update.`}
+          {isSilent && reloadHint}
+        </p>
+        <div class="actions">{buttons}</div>
+      </Notice>
+    );
+  }
   if (!isDisconnected.value)
     return <DatabaseBanner isOnOverview={isOnOverview}>{buttons}</DatabaseBanner>;
   return (
     <Notice tone="critical">
       <p>
-        <strong>{overview?.member ?? session.member} does not respond.</strong> This page shows the
-        state of {formatTime(sessionCheck.loadedAt)}, and reconnects automatically.
-        {isOnVirtualAddress === true &&
-          " If it does not, reload it to accept the next member's certificate. You stay logged in."}
+        <strong>{serving} does not respond.</strong> This page shows the state of{' '}
+        {formatTime(sessionCheck.loadedAt)}, and reconnects automatically.
+        {reloadHint}
       </p>
       <div class="actions">{buttons}</div>
     </Notice>

@@ -12,13 +12,17 @@ import { StartNotice } from './start-notice.js';
 
 const INTERVAL_MS = 2_500;
 
+/** Keeps `isDatabaseDown` current. */
+export function useDatabaseCheck(): void {
+  useLoader('database', checkDatabase, { everyMs: INTERVAL_MS });
+}
+
 export function DatabaseBanner(props: {
   readonly isOnOverview: boolean;
   /** The links to the other members' consoles. */
   readonly children: ComponentChildren;
 }): JSX.Element | null {
   const overview = useOverview().data;
-  useLoader('database', checkDatabase, { everyMs: INTERVAL_MS });
   if (!isDatabaseDown.value) return null;
   const { tone, text } = explainOutage(overview);
   return (

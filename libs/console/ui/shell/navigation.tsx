@@ -7,6 +7,7 @@ import {
   LayoutDashboard,
   LayoutList,
   ListTodo,
+  PackageCheck,
   Server,
   ShieldCheck,
   type LucideIcon,
@@ -15,7 +16,7 @@ import type { JSX } from 'preact';
 import type { PageSummary } from '../../src/pages/pages.types.js';
 import { useResource } from '../api/resource.js';
 import { can } from '../api/session.js';
-import { APPLICATION_PAGES_FIRST, HAS_USERS, START_ROUTE } from '../branding.js';
+import { APPLICATION_PAGES_FIRST, HAS_UPDATES, HAS_USERS, START_ROUTE } from '../branding.js';
 import { AccessPage } from '../pages/access/access-page.js';
 import { ApplicationPage } from '../pages/application/application-page.js';
 import { CertificatesPage } from '../pages/certificates/certificates-page.js';
@@ -24,6 +25,7 @@ import { EventsPage } from '../pages/events/events-page.js';
 import { JobsPage, serviceGroupsOf } from '../pages/jobs/jobs-page.js';
 import { MembersPage } from '../pages/members/members-page.js';
 import { OverviewPage } from '../pages/overview/overview-page.js';
+import { UpdatesPage } from '../pages/updates/updates-page.js';
 import { isAt, route } from './router.js';
 
 export interface Destination {
@@ -52,6 +54,7 @@ export const CLUSTER_PAGE_SCOPES = {
   Events: ['status', 'audit'],
   Access: HAS_USERS ? ['credentials', 'credentials:users'] : ['credentials'],
   Certificates: ['certificates'],
+  Updates: ['update'],
 };
 
 export function useNavigation(): Navigation {
@@ -68,6 +71,8 @@ export function useNavigation(): Navigation {
     clusterPage('Events', Activity, <EventsPage />),
     clusterPage('Access', KeyRound, <AccessPage />),
     clusterPage('Certificates', ShieldCheck, <CertificatesPage />),
+    // Without the feature, only a link from elsewhere leads to the page, which then says why.
+    (HAS_UPDATES || isAt(['updates'])) && clusterPage('Updates', PackageCheck, <UpdatesPage />),
   ].filter((destination) => destination !== false);
   const ofApplication = (pages.data ?? []).map(applicationPage);
   const destinations = APPLICATION_PAGES_FIRST

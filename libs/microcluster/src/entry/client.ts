@@ -93,6 +93,7 @@ export type {
   ProblemFix,
 } from '../protocol/overview.js';
 export type { SetupState, SetupStatus } from '../protocol/setup.js';
+export type { Rollout, UpdateFailure, UpdatePlan, UpdateStatus } from '../protocol/updates.js';
 export type { ClusterVirtualAddress } from '../protocol/virtual-address.js';
 export type { LoadOptions } from '../operations/recovery/load.js';
 export type { LoadOutcome } from '../operations/recovery/load-archive.js';

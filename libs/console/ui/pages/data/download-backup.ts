@@ -2,10 +2,11 @@
  * Has the browser save a backup. The file never passes through the page, so its size does not matter. The page cannot
  * observe such a download, and asks the member for its progress.
  */
-import type { BackupDownload, DownloadTicket } from '@microcluster/nest/client';
+import type { BackupDownload } from '@microcluster/nest/client';
 import type { Signal } from '@preact/signals';
 import { messageOf, path, request } from '../../api/client.js';
 import { delay } from '../../api/clock.js';
+import { startDownload } from '../../api/download.js';
 import { sessionEnded, sessionState } from './session-state.js';
 
 const POLL_MS = 400;
@@ -56,13 +57,7 @@ async function save(
     if (isShown) shown.value = current;
   };
   try {
-    const body = { path: `/${target}` };
-    const { ticket } = await request<DownloadTicket>('POST', 'core/1.0/tickets', {
-      body,
-      signal,
-    });
-    const href = `${target}&ticket=${encodeURIComponent(ticket)}`;
-    Object.assign(document.createElement('a'), { href, download: current.file }).click();
+    await startDownload(target, current.file, signal);
     while (isActive(current)) update(await nextProgress(id, signal));
   } catch (error) {
     update({ state: 'failed', error: messageOf(error) });

@@ -68,7 +68,7 @@ function ConfirmRestore({ source }: RestoreProps): JSX.Element {
   );
   const confirm = (): void => {
     closeDialog();
-    startRestore(source);
+    void startRestore(source);
   };
   return (
     <Dialog title="Restore this backup?" footer={footer} onSubmit={confirm}>

@@ -1,7 +1,8 @@
-/** Has the member restore a backup. It uses XMLHttpRequest, because fetch reports no upload progress. */
+/** Has the member restore a backup. */
 import type { RestorePreviewReply, RestoreReply } from '@microcluster/nest/client';
-import { ApiError, authorizationHeaders, errorOfResponse, path, send } from '../../api/client.js';
+import { ApiError, path, send } from '../../api/client.js';
 import { refreshResources } from '../../api/resource.js';
+import { upload } from '../../api/upload.js';
 import type { BackupSource } from './backup-source.js';
 import { sessionEnded, sessionState } from './session-state.js';
 
@@ -30,40 +31,31 @@ export async function previewRestore(
   return metadata;
 }
 
-/** Sets {@link restore} as the request proceeds. The browser streams a file from the disk. */
-export function startRestore(source: BackupSource): void {
+/** Sets {@link restore} as the request proceeds. Never rejects. */
+export async function startRestore(source: BackupSource): Promise<void> {
   const { query, headers, body } = requestFor(source);
   const total = body?.size ?? 0;
-  const request = new XMLHttpRequest();
-  const finished = new AbortController();
-  const ended = sessionEnded();
-  const cancel = (): void => request.abort();
+  const [canceled, ended] = [new AbortController(), sessionEnded()];
+  const signal = AbortSignal.any([canceled.signal, ended]);
   let sent = 0;
-  let isCanceled = false;
-  const showProgress = (): void => {
-    restore.value = { state: 'running', sent, total, cancel };
-  };
-  request.upload.addEventListener('progress', ({ loaded }) => {
+  const onProgress = (loaded: number): void => {
     sent = Math.max(sent, loaded);
-    showProgress();
-  });
-  request.addEventListener('abort', () => (isCanceled = true));
-  request.addEventListener('loadend', () => {
-    finished.abort();
+    restore.value = { state: 'running', sent, total, cancel: () => canceled.abort() };
+  };
+  onProgress(0);
+  try {
+    const options = { body, headers, signal, onProgress };
+    const reply = await upload<RestoreReply>(`core/control/restore${query}`, options);
+    restore.value = { ...reply, state: 'done' };
+  } catch (failure) {
+    const error = signal.aborted
+      ? new ApiError('You canceled the restore', 0)
+      : (failure as ApiError);
     if (ended.aborted) restore.value = undefined;
-    else if (isCanceled && sent < total) restore.value = { state: 'canceled' };
-    else restore.value = resultOf(request, isCanceled);
-    refreshResources();
-  });
-  // Warn before the tab closes, because that would abort the restore.
-  addEventListener('beforeunload', (event) => event.preventDefault(), { signal: finished.signal });
-  ended.addEventListener('abort', cancel, { signal: finished.signal });
-  request.open('POST', `core/control/restore${query}`);
-  for (const [name, value] of Object.entries({ ...authorizationHeaders(), ...headers })) {
-    request.setRequestHeader(name, value);
+    else if (signal.aborted && sent < total) restore.value = { state: 'canceled' };
+    else restore.value = { state: 'failed', error };
   }
-  showProgress();
-  request.send(body);
+  refreshResources();
 }
 
 function requestFor(source: BackupSource) {
@@ -74,26 +66,4 @@ function requestFor(source: BackupSource) {
   }
   headers['Content-Type'] = 'application/octet-stream';
   return { query: '', headers, body: source.file };
-}
-
-function resultOf(request: XMLHttpRequest, isCanceled: boolean): Restore {
-  const { status, responseText } = request;
-  if (status === 200) {
-    try {
-      const { metadata } = JSON.parse(responseText) as { metadata: RestoreReply };
-      return { ...metadata, state: 'done' };
-    } catch {
-      // A proxy has responded, for example with its login page.
-    }
-  }
-  return { state: 'failed', error: errorOf(request, isCanceled) };
-}
-
-function errorOf(request: XMLHttpRequest, isCanceled: boolean): ApiError {
-  const { status } = request;
-  if (status === 0) {
-    return new ApiError(isCanceled ? 'You canceled the restore' : 'The connection was lost', 0);
-  }
-  const reason = request.getResponseHeader('X-Microcluster-Reason');
-  return errorOfResponse(status, request.responseText, reason);
 }

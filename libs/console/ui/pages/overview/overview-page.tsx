@@ -8,13 +8,14 @@ import { Charts } from './charts.js';
 import { Headline } from './headline.js';
 import { NextSteps } from './next-steps.js';
 import { Problems } from './problems.js';
+import { SupportButton } from './support-button.js';
 import './overview.css';
 
 export function OverviewPage(): JSX.Element {
   const overview = useOverview();
   const releases = overview.data && <UpgradeProgress overview={overview.data} />;
   return (
-    <Page title="Overview">
+    <Page title="Overview" actions={<SupportButton />}>
       <section class="panel" aria-label="Cluster status">
         <Loaded resource={overview}>{(data) => <Headline overview={data} />}</Loaded>
       </section>

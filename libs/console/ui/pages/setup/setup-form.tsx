@@ -1,21 +1,26 @@
-/** The form that creates a cluster, joins one, or adds the first administrator. */
+/** The form that creates a cluster, joins one, adds the first administrator, or installs an update. */
 import type { SetupStatus } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { ApiError, messageOf } from '../../api/client.js';
-import { runSetup } from '../../api/setup.js';
+import { installUpdate, runSetup } from '../../api/setup.js';
 import { Button } from '../../components/button.js';
 import { Choice, Field, FieldErrorContext, TextInput, withValues } from '../../components/field.js';
 import { NewPasswordFields, newPasswordIn } from '../../components/new-password.js';
 import { Notice } from '../../components/notice.js';
 import { href } from '../../shell/router.js';
+import { FailureNotice } from '../updates/failure-notice.js';
+import { transfer, UploadForm } from '../updates/upload-form.js';
 
 const LOST = 'The connection to this machine was interrupted. Try again.';
+/** Matches the `browser` text of the reason `RELEASE_DIFFERS`. */
+const RELEASE_DIFFERS = /run different releases/;
 const CHOICES = {
   bootstrap: 'Create a cluster',
   join: 'Join a cluster',
   rebuild: 'Rebuild from a backup',
 };
+const WITH_UPDATE = { ...CHOICES, update: 'Install an update' };
 const BUTTONS = {
   bootstrap: 'Create cluster',
   join: 'Join cluster',
@@ -28,15 +33,46 @@ const NAME_HINTS = {
   rebuild: 'Use a name from the lost cluster, because a restore matches members by name.',
 };
 
-export function SetupForm(props: {
+interface FormProps {
   readonly status: SetupStatus;
   /** A hidden form keeps its values for a retry. */
   readonly isHidden: boolean;
-}): JSX.Element {
-  const { status } = props;
-  const choice = useSignal<keyof typeof CHOICES>('bootstrap');
+}
+
+export function SetupForm(props: FormProps): JSX.Element {
+  const { stage, update } = props.status;
+  const choice = useSignal<keyof typeof WITH_UPDATE>('bootstrap');
+  const operation = stage === 'administrator' ? stage : choice.value;
+  return (
+    <div class="stack padded" hidden={props.isHidden}>
+      {operation !== 'administrator' && transfer.value === undefined && (
+        <>
+          {update && <p>This machine runs version {update.version}.</p>}
+          {update?.failure && (
+            <>
+              <h2>The update has failed</h2>
+              <FailureNotice {...update.failure} />
+            </>
+          )}
+          <Choice<string>
+            label="Operation"
+            options={update ? WITH_UPDATE : CHOICES}
+            selected={choice}
+          />
+        </>
+      )}
+      {operation === 'update' ? (
+        <UploadForm submit="Install" send={installUpdate} />
+      ) : (
+        <ClusterForm {...props} operation={operation} />
+      )}
+    </div>
+  );
+}
+
+function ClusterForm(props: FormProps & { readonly operation: keyof typeof BUTTONS }): JSX.Element {
+  const { status, operation } = props;
   const error = useSignal<unknown>(undefined);
-  const operation = status.stage === 'administrator' ? status.stage : choice.value;
   const submit = async (values: FormData): Promise<void> => {
     const value = (name: string): string => String(values.get(name)).trim();
     error.value = undefined;
@@ -62,7 +98,7 @@ export function SetupForm(props: {
   const isLost = error.value instanceof ApiError && error.value.status === 0;
   const failure = isLost ? (status.failure ?? LOST) : (error.value ?? status.failure ?? undefined);
   return (
-    <form class="stack padded" method="post" hidden={props.isHidden} onSubmit={withValues(submit)}>
+    <form class="stack" method="post" onSubmit={withValues(submit)}>
       <FieldErrorContext.Provider value={props.isHidden ? undefined : inField}>
         {operation === 'administrator' ? (
           <p>
@@ -70,7 +106,6 @@ export function SetupForm(props: {
           </p>
         ) : (
           <>
-            <Choice label="Operation" options={CHOICES} selected={choice} />
             {operation === 'rebuild' && (
               <p>
                 Choose this on the first machine if all machines of a cluster are lost. The
@@ -84,7 +119,12 @@ export function SetupForm(props: {
         {operation === 'join' ? <TokenField /> : <AdministratorFields />}
       </FieldErrorContext.Provider>
       {failure !== undefined && inField === undefined && (
-        <Notice tone="critical">{messageOf(failure)}</Notice>
+        <Notice tone="critical">
+          {messageOf(failure)}
+          {status.update !== undefined &&
+            RELEASE_DIFFERS.test(messageOf(failure)) &&
+            ' If this machine has the older release, choose “Install an update”, and upload the file of the cluster’s version.'}
+        </Notice>
       )}
       <Button type="submit" variant="primary">
         {BUTTONS[operation]}

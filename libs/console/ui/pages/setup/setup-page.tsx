@@ -4,7 +4,14 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { messageOf } from '../../api/client.js';
-import { cancelSetup, codeError, enterCode, isSubmitting, setup } from '../../api/setup.js';
+import {
+  cancelSetup,
+  codeError,
+  enterCode,
+  isSubmitting,
+  setup,
+  updateProgress,
+} from '../../api/setup.js';
 import { PRODUCT_NAME, withCommandName } from '../../branding.js';
 import { Button } from '../../components/button.js';
 import { Field, FieldErrorContext, TextInput, withValues } from '../../components/field.js';
@@ -19,8 +26,12 @@ export function SetupPage(): JSX.Element {
   }, []);
   const { data, error } = setup;
   const status = typeof data === 'object' ? data : undefined;
+  const isUpdating = updateProgress() !== undefined;
   const isBusy =
-    isSubmitting.value || status?.stage === 'running' || status?.stage === 'restarting';
+    isUpdating ||
+    isSubmitting.value ||
+    status?.stage === 'running' ||
+    status?.stage === 'restarting';
   return (
     <main class="login setup">
       <Brand />
@@ -28,9 +39,9 @@ export function SetupPage(): JSX.Element {
         <h1>Set up this machine</h1>
         {error !== undefined && (
           <div class="padded">
-            <Notice tone="warning">
-              {messageOf(error)} This page keeps trying. If the machine has a new certificate,
-              reload the page to accept it.
+            <Notice tone={isUpdating ? 'info' : 'warning'}>
+              {isUpdating ? 'The daemon is restarting.' : messageOf(error)} This page keeps trying.
+              If the machine has a new certificate, reload the page to accept it.
             </Notice>
           </div>
         )}
@@ -76,7 +87,10 @@ function Activity({ status }: { readonly status: SetupStatus | undefined }): JSX
     // If the request fails, the page already says that the machine does not respond.
     cancelSetup().catch(() => (isCanceling.value = false));
   };
-  const label = status?.activity ?? (isRestarting ? 'Restarting after the removal' : 'Please wait');
+  const label =
+    updateProgress() ??
+    status?.activity ??
+    (isRestarting ? 'Restarting after the removal' : 'Please wait');
   return (
     <div class="stack padded">
       <div role="status">

@@ -1,0 +1,30 @@
+/** The status of updates. Only the page Updates polls it, and its data outlasts a restart of the serving member. */
+import type { Rollout, UpdateStatus } from '@microcluster/nest/client';
+import { request } from './client.js';
+import { Resource } from './resource.js';
+
+export const UPDATE_PATH = 'core/1.0/update';
+const POLL_MS = 1_500;
+
+export const update: Resource<UpdateStatus> = new Resource(loadUpdate, { everyMs: POLL_MS });
+
+export function isRunning(rollout: Rollout | null | undefined): boolean {
+  return rollout?.ended_at === null;
+}
+
+/** @param id of the plan or the rollout that the user has seen */
+export async function changeUpdate(action: 'start' | 'cancel', id: string): Promise<void> {
+  update.set(await request('POST', `${UPDATE_PATH}/${action}`, { body: { id } }));
+}
+
+async function loadUpdate(signal: AbortSignal): Promise<UpdateStatus> {
+  const status = await request<UpdateStatus>('GET', UPDATE_PATH, { signal });
+  const [previous, completed] = [update.data, completedId(status)];
+  // Load the new release's console only now. A reload during a restart would end on the browser's error page.
+  if (previous && completed !== undefined && completed !== completedId(previous)) location.reload();
+  return status;
+}
+
+function completedId({ rollout }: UpdateStatus): string | undefined {
+  return rollout?.state === 'completed' ? rollout.id : undefined;
+}
