@@ -16,7 +16,7 @@ describe.runIf(hasDpkg)('a project with a signing key', () => {
       npx microcluster update generate-key ../notes.key | tail -1 | sh
       echo 'Faster search.' > ../notes.txt
       npm run --silent build`);
-    expect(prepared).toMatchObject({ code: 0 });
+    if (prepared.code !== 0) throw new Error(prepared.output);
   });
 
   afterAll(() => project[Symbol.asyncDispose]());
