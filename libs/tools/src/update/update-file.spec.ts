@@ -194,11 +194,9 @@ describe('verifyUpdateFile', () => {
     // Always change the first header's checksum and the end of the signature.
     const isParsedLeniently = (at) => (at >= 148 && at < 156) || Math.abs(at - signatureEnd) <= 2;
     const accepted: string[] = [];
-    const check = (change) =>
-      verifyUpdateFile(handle, MEMBER).then(
-        () => accepted.push(change),
-        (error) => expect(isInvalidValueError(error), `${change}: ${error}`).toBe(true),
-      );
+    const check = async (change) => {
+      if ((await refusal(file)) === 'accepted') accepted.push(change);
+    };
     for (const [at, byte] of bytes.entries()) {
       const [draw, bits] = createHash('sha256').update(`${SEED} ${at}`).digest();
       if (draw >= 16 && !isParsedLeniently(at)) continue;
