@@ -151,7 +151,7 @@ const OVERRIDES = {
   'hardening-no-pie': 'The official builds of Node.js are not position-independent.',
   'missing-dep-for-interpreter node *':
     'Scripts of npm packages are loaded as modules by the bundled Node.js, and are not executed.',
-  'non-standard-file-perm 0600 != 0644 [etc/*]':
+  'non-standard-file-perm 0600 != 0644 [*etc/*]':
     'The environment file may hold credentials. systemd reads it as root.',
   'maintainer-script-calls-systemctl':
     'An upgrade restores the previous state of the service, even if it is not enabled.',

@@ -1,9 +1,14 @@
 /** The scripts that dpkg runs. They also work without a running systemd, such as in a chroot. */
+import { installerDirectory, NO_START_VARIABLE } from '../installer/paths.js';
 import { serviceUser } from './service-files.js';
 import type { SystemFiles } from './system-files.js';
 
 /** The scripts by their names in the control archive. */
-export function maintainerScripts(name: string, system: SystemFiles): Record<string, string> {
+export function maintainerScripts(
+  name: string,
+  system: SystemFiles,
+  hasInstaller = false,
+): Record<string, string> {
   const { units, steps } = system;
   // systemctl expands the pattern to the instances of a template.
   const patterns = units.map((unit) => unit.replace('@.', '@*.'));
@@ -26,8 +31,9 @@ has_systemd() {
       preinst: `#!/bin/sh\nset -e\n${inSubshell(steps.preinst)}`,
     }),
     postinst: header + postinst(name, system),
-    prerm: header + inSubshell(steps.prerm) + PRERM,
-    postrm: header + inSubshell(steps.postrm) + postrm(name),
+    prerm: header + (hasInstaller ? stopInstaller(name) : '') + inSubshell(steps.prerm) + PRERM,
+    postrm:
+      header + inSubshell(steps.postrm) + postrm(name) + (hasInstaller ? purgeInstaller(name) : ''),
   };
 }
 
@@ -127,6 +133,8 @@ if has_systemd; then
   for each in $other_units; do
     start_other_unit "$each" || echo "$each has not started. See: journalctl --unit $each" >&2
   done
+fi
+if has_systemd && [ -z "\${${NO_START_VARIABLE}:-}" ]; then
   # The start returns once the member has opened its database, or waits for the others to be upgraded.
   start_service || echo "${name} has not started. See: journalctl --unit $unit" >&2
   [ -e "$state_file" ] || print_setup_link || true
@@ -159,6 +167,21 @@ else
   deb-systemd-invoke stop "$unit" || true
 fi
 `;
+
+/** Only a removal stops the installer, because it may be the program that runs an upgrade. */
+function stopInstaller(name: string): string {
+  return `
+if [ "$1" = remove ] && has_systemd; then
+  deb-systemd-invoke stop ${name}-update.path ${name}-update.service || true
+fi
+`;
+}
+
+function purgeInstaller(name: string): string {
+  return `
+[ "$1" != purge ] || rm -rf "\${DPKG_ROOT:-}${installerDirectory(name)}"
+`;
+}
 
 /** The state directory and the backups may be the last copy of the cluster's data, so not even a purge deletes them. */
 function postrm(name: string): string {

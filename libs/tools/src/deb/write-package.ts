@@ -17,6 +17,7 @@ import {
 } from './documents.js';
 import { libraryDependencies } from './dpkg.js';
 import { dryRunScript } from './dry-run-script.js';
+import { writeInstaller, writePristineConffiles } from './installer-files.js';
 import { maintainerScripts } from './maintainer-scripts.js';
 import type { Metadata } from './metadata.js';
 import {
@@ -44,7 +45,8 @@ export async function writePackage(
   workspace: FileTree,
   { project, settings, metadata, architecture, checksMigrations }: PackageOptions,
 ): Promise<FileTree> {
-  const { name } = settings;
+  const { name, updateKeys } = settings;
+  const hasInstaller = updateKeys.length > 0;
   const described = { ...metadata, name };
   const root = await workspace.folder(`debian/${name}`);
   // With one folder for each release, a daemon that is not stopped for an upgrade cannot load the new release's code.
@@ -63,11 +65,16 @@ export async function writePackage(
   await root.write(`usr/share/${name}/dry-run`, dryRunScript(name, bundle), EXECUTABLE);
   await root.write(`etc/${name}/${name}.env`, environmentFile(name), OWNER_ONLY);
   await writeDocuments(await root.folder('usr/share'), described, bundle);
+  if (hasInstaller) {
+    const release = { name, version: metadata.version, architecture, keys: [...updateKeys] };
+    await writeInstaller(root, release, bundle);
+  }
   const system = await addSystemFiles(root, {
     project: await realpath(project.directory),
     folder: settings.system,
     name,
   });
+  if (hasInstaller) await writePristineConffiles(root, name);
 
   const { conffiles, md5sums, installedKiB } = await inventory(root);
   const control = await root.folder('DEBIAN');
@@ -77,7 +84,7 @@ export async function writePackage(
   await control.write('control', controlFile(fields));
   await control.write('conffiles', conffiles);
   await control.write('md5sums', md5sums);
-  for (const [script, text] of Object.entries(maintainerScripts(name, system))) {
+  for (const [script, text] of Object.entries(maintainerScripts(name, system, hasInstaller))) {
     await control.write(script, text, EXECUTABLE);
   }
   return root;
