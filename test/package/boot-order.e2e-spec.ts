@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { installerPathUnit, installerUnit } from '../../libs/tools/src/deb/installer-files.js';
 import {
   serviceUnit,
   virtualAddressPathUnit,
@@ -31,6 +32,8 @@ it.runIf(hasSystemd).each([
       'notes-virtual-address.service': virtualAddressUnit('notes'),
       'notes-virtual-address-reload.path': virtualAddressPathUnit('notes'),
       'notes-virtual-address-reload.service': virtualAddressReloadUnit('notes'),
+      'notes-update.path': installerPathUnit('notes'),
+      'notes-update.service': installerUnit('notes'),
     },
   ],
   [

@@ -65,6 +65,11 @@ describe.runIf(hasDpkg)('the Debian package', () => {
     }
   });
 
+  it('has no installer without a signing key', async () => {
+    const files = await inProject('dpkg-deb --contents release/*.deb');
+    expect(files).not.toMatch(/notes-update|notes\.service\.d|share\/notes\/update/);
+  });
+
   it('has the documented unit', async () => {
     const [documented] = await blocksBelow('docs/reference/systemd.md', '## The systemd unit');
     const packaged = await inProject(`dpkg-deb --fsys-tarfile release/*.deb | tar -xO .${UNIT}`);
