@@ -61,16 +61,16 @@ async function start(name, release) {
   }
 }
 
-async function form(release) {
+async function form(release, names = ['n1', 'n2']) {
   engine = new LeaderLossEngine(new SqliteEngine({ file: ':memory:' }));
   dataSource = await new DqliteDataSource({ engine, entities: [] }).initialize();
   await gateOf(release).create();
   await engine.run(
     `INSERT INTO core_cluster_members (name, address, certificate, schema_internal, schema_external, heartbeat, role, api_extensions)
-       SELECT value, value, value, ?, ?, '2026-01-01 00:00:00+00:00', 'voter', '[]' FROM json_each('["n1","n2"]')`,
-    [INTERNAL_VERSION, release.migrations?.length ?? 0],
+       SELECT value, value, value, ?, ?, '2026-01-01 00:00:00+00:00', 'voter', '[]' FROM json_each(?)`,
+    [INTERNAL_VERSION, release.migrations?.length ?? 0, JSON.stringify(names)],
   );
-  for (const name of ['n1', 'n2']) await start(name, release);
+  for (const name of names) await start(name, release);
 }
 
 /** Does what a start of n2 with version 0.1 does. */
@@ -206,4 +206,64 @@ describe('a new API extension', () => {
     expect(await start('n2', next)).toBe('serving');
     await expect(start('n2', { migrations: [create] })).rejects.toThrow('extensions are behind');
   });
+});
+
+describe.each([
+  ['a migration', { migrations: [create, addDue] }],
+  ['an API extension', { apiExtensions: ['notes', 'search'] }],
+  ["a feature's migration", { library: [sql('SELECT 1'), sql('SELECT 2')] }],
+  [
+    'an API extension beside a contract',
+    { migrations: [create, contract(dropFlag)], apiExtensions: ['notes', expand('due'), 'search'] },
+  ],
+])('while two of three members wait because of %s', (_cause, changes) => {
+  const previous = { migrations: [create], library: [sql('SELECT 1')], apiExtensions: ['notes'] };
+  const next = { ...previous, ...changes };
+
+  beforeEach(async () => {
+    await form(previous, ['n1', 'n2', 'n3']);
+    for (const name of ['n1', 'n2']) expect(await start(name, next)).toContain('is not marked');
+  });
+
+  it.each([
+    ['the third restarts', previous],
+    ['the third restarts with other marks', { ...previous, apiExtensions: [expand('notes')] }],
+  ])('%s, and the others keep waiting', async (_when, release) => {
+    expect(await start('n3', release)).toBe('serving');
+    expect(await start('n1', next)).toContain('is not marked');
+  });
+
+  it('both can be rolled back', async () => {
+    for (const name of ['n2', 'n1']) expect(await start(name, previous)).toBe('serving');
+  });
+
+  it('a release without an extension that is in use is rejected', async () => {
+    const dropped = { ...previous, apiExtensions: [] };
+    await expect(start('n2', dropped)).rejects.toThrow('extensions are behind');
+  });
+});
+
+describe('a member that waits because of an API extension', () => {
+  beforeEach(async () => {
+    await form({});
+    await start('n1', { apiExtensions: ['search'] });
+  });
+
+  it('rejects a release with another new extension', async () => {
+    await expect(start('n2', { apiExtensions: ['tags'] })).rejects.toThrow('extensions are behind');
+  });
+
+  it('rejects the previous release if it is a Go member', async () => {
+    await dataSource.transaction((manager) =>
+      new FeaturesTable(executorOf(manager)).announce(1, new Map()),
+    );
+    await expect(start('n2', {})).rejects.toThrow('extensions are behind');
+  });
+});
+
+it('keeps an extension in use although a waiting release has dropped it', async () => {
+  await form({ apiExtensions: ['search'] }, ['n1', 'n2', 'n3']);
+  expect(await start('n1', { migrations: [create] })).toContain('is not marked');
+  for (const name of ['n1', 'n2'])
+    await expect(start(name, {})).rejects.toThrow('extensions are behind');
 });

@@ -46,7 +46,7 @@ export function describeVersion(owner: string, version: number): string {
 /**
  * Each owner's migrations are either applied online, or need all members to have the same version first.
  *
- * @param name the member that runs `local`. Its own row does not affect the comparison.
+ * @param name the member that runs `local`. Its row must still have the release of its last comparison.
  */
 export function planUpgrade(name: string, local: MarkedRelease, state: SchemaState): UpgradePlan {
   const self = state.members.find((member) => member.name === name);
@@ -187,7 +187,8 @@ function extensionObstacle(
  * The members, without the differences from `local` that do not matter.
  *
  * A member that needs a newer schema is left out. It is waiting or has given up, so `local` can be restarted or rolled
- * back to meanwhile. It does count for a joining member, because it does not wait for that one.
+ * back to meanwhile. The same holds for an API extension that is not in use yet. Both do count for a joining member,
+ * because the others do not wait for that one.
  */
 function membersToCompare(
   local: Release,
@@ -197,14 +198,19 @@ function membersToCompare(
 ): MemberState[] {
   const { applied, oldestCompatible } = schemaOf(state, APPLICATION);
   const schema = Math.max(applied, local.compatibility?.requiredSchema ?? 0);
+  const needsMoreThan = (version: number, member: MemberState): boolean =>
+    (member.compatibility?.requiredSchema ?? member.schemaExternal) > version ||
+    member.schemaInternal > state.internal;
+  // A member that requires an extension waits for each of these members that lacks it.
+  const awaited = state.members.filter((it) => !isHalfJoined(it) && !needsMoreThan(applied, it));
+  const isInUse = (name: string): boolean =>
+    isJoining || awaited.every(({ extensions }) => extensions?.includes(name));
   return members.flatMap((member) => {
-    const required = member.compatibility?.requiredSchema ?? member.schemaExternal;
-    if (required > schema || member.schemaInternal > state.internal)
-      return isJoining ? [member] : [];
+    if (needsMoreThan(schema, member)) return isJoining ? [member] : [];
     return {
       ...member,
       ...(member.schemaExternal >= oldestCompatible && { schemaExternal: local.versions.external }),
-      ...(hasCompatibleExtensions(local, member) && { extensions: local.extensions }),
+      ...(hasCompatibleExtensions(local, member, isInUse) && { extensions: local.extensions }),
     };
   });
 }
@@ -212,9 +218,12 @@ function membersToCompare(
 function hasCompatibleExtensions(
   local: Release,
   { extensions = [], compatibility }: MemberState,
+  isInUse: (name: string) => boolean,
 ): boolean {
   if (compatibility === undefined) return false;
-  const theirs = requiredExtensions({ extensions, compatibility }, local.extensions);
+  const theirs = requiredExtensions({ extensions, compatibility }, local.extensions).filter(
+    (name) => local.extensions.includes(name) || isInUse(name),
+  );
   return extensionsEqual(requiredExtensions(local, extensions), theirs);
 }
 

@@ -405,16 +405,16 @@ export class UpgradeCoordinator implements MarkedRelease {
   private compare(phase: UpgradePhase, name: string): Promise<readonly string[]> {
     const { versions, extensions } = this;
     return this.write(async (executor) => {
-      const before = await storedVersions(executor, name);
       const table = new MembersTable(executor);
-      await table.updateRelease(name, versions, extensions);
       const members = await table.list();
       const self = members.find((member) => member.name === name);
       if (self === undefined) throw localRowMissing(name);
-      await this.announce(executor, self.id);
       const plan = planUpgrade(name, this, await readSchemaState(executor, members));
       const blockedBy = this.blockersIn(plan.checks[phase]);
-      if (before !== undefined && isNewer(before, versions)) await guardSchema(executor);
+      await table.updateRelease(name, versions, extensions);
+      await this.announce(executor, self.id);
+      const before = { internal: self.schemaInternal, external: self.schemaExternal };
+      if (isNewer(before, versions)) await guardSchema(executor);
       this.setWaitingReason(blockedBy.length > 0 ? plan.waitingReason : undefined);
       return blockedBy;
     });
@@ -446,7 +446,7 @@ export class UpgradeCoordinator implements MarkedRelease {
     );
   }
 
-  /** @throws if this member is behind. That rolls back, so that no member waits for the versions that it has stored. */
+  /** @throws if this member is behind. It stores no release then, so that no member waits for that release. */
   private blockersIn(check: VersionCheck): readonly string[] {
     if (check.kind !== 'behind') return check.kind === 'wait' ? check.blockedBy : [];
     this.args.logger.warn({ event: 'release-behind', newer: check.newer });
