@@ -19,6 +19,8 @@ export const upgradeReportSchema = z.object({
   earlier: z.array(z.object({ version: z.string().nullable(), usable: z.boolean() })).optional(),
   /** Why the member's release needs the waiting upgrade. */
   waiting_reason: z.string().optional(),
+  /** The version that the rollout of an update file is installing or rolling back. */
+  rollout: z.string().optional(),
   /** The error of the member's last attempt to apply the `contract` migrations. It may contain application data. */
   contract_failure: z.string().optional(),
 });

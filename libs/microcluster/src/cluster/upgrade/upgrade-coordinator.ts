@@ -36,6 +36,7 @@ import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
+import { UpdateTable } from '../../database/tables/update-table.js';
 import type { DryRunProgress } from '../../database/migrations/dry-run/dry-run-progress.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isDatabaseFullError } from '../../errors/database-full.js';
@@ -170,13 +171,19 @@ export class UpgradeCoordinator implements MarkedRelease {
   }
 
   async status(signal?: AbortSignal): Promise<UpgradeReport> {
-    const state = await this.dataSource.withOptions({ internal: true, consistency: 'leader' }, () =>
-      this.state(signal),
+    const read = async (executor: SqlExecutor) => ({
+      state: await readSchemaState(executor),
+      rollout: await new UpdateTable(executor).activeVersion(),
+    });
+    const { state, rollout } = await this.dataSource.withOptions(
+      { internal: true, consistency: 'leader' },
+      () => this.read(read, signal),
     );
     const earlier = this.history.earlierReleases(state);
     return {
       schemas: describeSchemas(this.migrator.lists, state),
       ...(earlier.length > 0 && { earlier }),
+      ...(rollout !== undefined && { rollout }),
       waiting_reason: this.waitingReason,
       contract_failure: pendingVersions(this, state).size > 0 ? this.contractFailure : undefined,
     };

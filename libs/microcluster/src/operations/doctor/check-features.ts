@@ -2,13 +2,13 @@
 import { formatList, reportersOf, type Reporter } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { upgradeOf } from './upgrade-state.js';
+import { rolloutOf, upgradeOf } from './upgrade-state.js';
 
 export function checkFeatures(facts: Facts): Finding[] {
   const members = reportersOf(facts);
   return [
     ...members.flatMap((member) => findingsOf(member, members)),
-    ...(upgradeOf(facts) === undefined ? missingFeatures(members) : []),
+    ...((rolloutOf(facts) ?? upgradeOf(facts)) === undefined ? missingFeatures(members) : []),
   ];
 }
 

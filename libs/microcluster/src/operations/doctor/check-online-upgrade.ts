@@ -4,10 +4,11 @@ import { formatList } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { releaseStateOf, type ReleaseState } from './release-state.js';
+import { rolloutOf } from './upgrade-state.js';
 
 export function checkOnlineUpgrade(facts: Facts): Finding[] {
   const state = releaseStateOf(facts);
-  if (state === undefined) return [];
+  if (state === undefined || rolloutOf(facts) !== undefined) return [];
   const finding = { check: 'versions', member: '', problem: describePhase(state) };
   if (state.phase === 'contract-failed') {
     const [error] = state.members.flatMap(({ upgrade }) => upgrade?.contract_failure ?? []);

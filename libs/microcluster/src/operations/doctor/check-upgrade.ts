@@ -4,12 +4,31 @@ import { describeSchema } from '../../database/tables/schema-versions.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { isAbsenceUncertain } from './member-results.js';
-import { upgradeOf, type Release, type Upgrade, type UpgradeMember } from './upgrade-state.js';
+import {
+  rolloutOf,
+  upgradeOf,
+  type Release,
+  type Upgrade,
+  type UpgradeMember,
+} from './upgrade-state.js';
 import { formatList, lacksQuorum, microctl } from './fact-queries.js';
 
 const RUN_AGAIN = 'Wait, then run the doctor again';
 
 export function checkUpgrade(facts: Facts): Finding[] {
+  const steps = manualSteps(facts);
+  const version = rolloutOf(facts);
+  if (version === undefined) return steps;
+  // A rollout takes these steps itself. Keep the critical findings, because other checks omit what they explain.
+  const repair = `Do not upgrade or roll back members manually. Open the page Updates, or run: ${microctl(facts, 'update status')}`;
+  const problem = `An update to ${version} is running`;
+  return [
+    ...steps.filter(({ severity }) => severity === 'critical').map((it) => ({ ...it, repair })),
+    { severity: 'info', check: 'versions', member: '', problem, repair },
+  ];
+}
+
+function manualSteps(facts: Facts): Finding[] {
   const upgrade = upgradeOf(facts);
   if (upgrade === undefined) return [];
   const { upgraded, behind } = upgrade;

@@ -4,13 +4,13 @@ import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { releaseStateOf } from './release-state.js';
-import { upgradeOf } from './upgrade-state.js';
+import { rolloutOf, upgradeOf } from './upgrade-state.js';
 import { formatList, reportersOf, type Reporter } from './fact-queries.js';
 
 export function checkVersions(facts: Facts): Finding[] {
   const members = reportersOf(facts).filter(({ report }) => report.engine !== '');
   const isUpgrading =
-    upgradeOf(facts) !== undefined ||
+    (rolloutOf(facts) ?? upgradeOf(facts)) !== undefined ||
     releaseStateOf(facts)?.members.some(
       ({ isBehind, activity }) => isBehind || activity === 'starting',
     );

@@ -36,6 +36,11 @@ export interface Upgrade {
   readonly behind: readonly UpgradeMember[];
 }
 
+/** The version that the rollout of an update file is installing or rolling back. */
+export function rolloutOf(facts: Facts): string | undefined {
+  return reportersOf(facts).flatMap(({ report }) => report.upgrade?.rollout ?? [])[0];
+}
+
 export function upgradeMembers(facts: Facts): UpgradeMember[] {
   return facts.members.flatMap((member) => upgradeMember(facts, member) ?? []);
 }
