@@ -20,7 +20,7 @@ const logger = {
   warn: (event: object) => events.push(event),
 };
 
-/** As in an upgrade that waits for all members, which needs no turns. */
+/** Gives the turn at the first attempt. */
 const lock = {
   acquire: (pause: () => Promise<void>) => pause().then(() => true),
   release: async () => undefined,

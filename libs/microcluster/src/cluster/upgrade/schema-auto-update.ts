@@ -5,7 +5,7 @@ import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { EventLogger } from '../../errors/log-events.js';
-import type { AutoUpdateLock } from './auto-update-lock.js';
+import type { AutoUpdateLock, Deferral } from './auto-update-lock.js';
 
 /** The longest delay before an update, in milliseconds. */
 const LONGEST_DELAY = 30_000;
@@ -23,7 +23,7 @@ export interface SchemaAutoUpdateOptions {
   readonly logger: Pick<EventLogger, 'log' | 'warn'>;
   /** Milliseconds to wait before each attempt, so that members do not update all at once. */
   readonly delayMs: () => number;
-  readonly lock: Pick<AutoUpdateLock, 'recordStart' | 'acquire' | 'release'>;
+  readonly lock: Pick<AutoUpdateLock, 'recordStart' | 'acquire' | 'release' | 'deferral'>;
 }
 
 /**
@@ -36,6 +36,11 @@ export class SchemaAutoUpdate {
   private warnedOf = '';
 
   constructor(private readonly options: SchemaAutoUpdateOptions) {}
+
+  /** For the doctor. */
+  get deferral(): Deferral | undefined {
+    return this.options.lock.deferral;
+  }
 
   /** Call this when the member begins to serve. @param version the number of the application's migrations */
   recordStart(version: number): void {

@@ -55,6 +55,10 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
             const leader = await runtime.opened.leader(signal);
             return leader === undefined ? undefined : fetchLagging(peers, leader, signal);
           },
+          async voters(signal) {
+            const nodes = await runtime.opened.members(signal);
+            return nodes.filter(({ role }) => role === 'voter');
+          },
           transaction: (work, signal) =>
             dataSource.withOptions({ internal: true, signal }, () =>
               dataSource.retryableTransaction((manager) => work(executorOf(manager)), {

@@ -5,6 +5,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { SelfRepair } from '../../cluster/repair/self-repair.js';
+import { SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
@@ -50,6 +51,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     formation: FormationStatus,
     backups: ScheduledBackups,
     restores: RestoreWatcher,
+    schemaUpdates: SchemaAutoUpdate,
     writes: WriteMonitor,
     management: ManagementServer,
     servers: ServerListeners,

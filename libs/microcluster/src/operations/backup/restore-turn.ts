@@ -1,13 +1,13 @@
 /** Decides when a member may restart after a restore. It shares the lock of `SCHEMA_UPDATE`, which restarts members too. */
 import { randomUUID } from 'node:crypto';
 import { performance } from '@microcluster/dqlite/internal/timers';
-import { mapWithLimit } from '../../async/concurrency-limiter.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import { OBSTACLE_TIMEOUT_MS, peerState } from '../../cluster/upgrade/auto-update-lock.js';
+import { hasNode, mayStillRestart, neededForQuorum } from '../../cluster/upgrade/restart-quorum.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
-import { sameAddress } from '../../protocol/address.js';
+import type { UpdateLock } from '../../database/tables/update-lock-table.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { fetchLagging } from '../doctor/member-summary.js';
 
@@ -39,7 +39,8 @@ export class RestartTurn {
         (await peerState(peers, holder, signal)) === 'ready';
       if (!isAbandoned) return `it is the turn of ${holder.name}`;
     }
-    const needed = await this.neededForQuorum(rows, signal);
+    const needed = await this.awaitedMembers(rows, turn, signal);
+    if (holder && needed.includes(holder.name)) return `it is the turn of ${holder.name}`;
     if (needed.length > 0) return `the quorum needs it until ${needed.join(' or ')} is ready`;
     const next = { id: randomUUID(), member: identity.name };
     const isTaken = await coreTables.write(({ updateLock }) => updateLock.replace(turn, next), {
@@ -56,29 +57,23 @@ export class RestartTurn {
     return coreTables.write(({ updateLock }) => updateLock.release(identity.name), options);
   }
 
-  /** The members to wait for. There are none if the other voters keep the quorum, or if all other members are ready. */
-  private async neededForQuorum(
+  private async awaitedMembers(
     rows: readonly MemberRow[],
+    turn: UpdateLock | undefined,
     signal: AbortSignal,
   ): Promise<string[]> {
     const { identity, runtime, peers } = this.deps;
     const { leader, members } = await runtime.opened.view(signal);
     if (leader === undefined) return ['a leader'];
     const lagging = await fetchLagging(peers, leader, signal);
-    const among = (nodes: readonly { address: string }[], row: MemberRow): boolean =>
-      nodes.some(({ address }) => sameAddress(address, row.address));
-    const unready = async (candidates: readonly MemberRow[]): Promise<string[]> => {
-      const states = await mapWithLimit(candidates, (row) => peerState(peers, row, signal));
-      return candidates
-        .filter((row, at) => states[at] !== 'ready' || among(lagging, row))
-        .map(({ name }) => name);
-    };
-    const voters = members.filter(({ role }) => role === 'voter');
-    const others = rows.filter(({ name }) => name !== identity.name);
-    const otherVoters = others.filter((row) => among(voters, row));
-    const down = await unready(otherVoters);
-    if (otherVoters.length - down.length > voters.length / 2) return [];
-    // With fewer than three voters, this member hands its role over to another one, or is the only member.
-    return down.length > 0 ? down : unready(others);
+    const needed = await neededForQuorum(
+      rows.filter(({ name }) => name !== identity.name),
+      members.filter(({ role }) => role === 'voter'),
+      async (row) =>
+        !hasNode(lagging, row) &&
+        !mayStillRestart(row, turn, rows) &&
+        (await peerState(peers, row, signal)) === 'ready',
+    );
+    return needed.map(({ name }) => name);
   }
 }

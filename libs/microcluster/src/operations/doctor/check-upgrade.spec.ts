@@ -151,3 +151,41 @@ describe('a failed upgrade', () => {
     });
   });
 });
+
+describe('the rollout of an update file', () => {
+  const upgrade = { schemas: [], rollout: '2.0.0' };
+  const old = machine(3, reported(report(3, { upgrade })));
+  const repair = expect.stringContaining('microctl --state-dir /var/lib/x update status');
+  const running = { severity: 'info', problem: 'An update to 2.0.0 is running', repair };
+
+  it.each([
+    ['waits', waiting(1)],
+    ['serves', machine(1, reported(report(1, { ...NEWER, version: '2', features: ['audit'] })))],
+  ])('replaces the manual steps while the upgraded member %s', (_state, upgraded) => {
+    const table = [row(1, NEWER), row(2), row(3)];
+    const facts = healthy({ table, members: [upgraded, machine(2), old] });
+    expect(diagnose(facts)).toMatchObject([running]);
+  });
+
+  it('does not hide a failed migration', () => {
+    expect(diagnose(healthy({ members: [machine(1), failed(2), old] }))).toMatchObject([
+      { severity: 'critical', member: 'c2', repair },
+      running,
+    ]);
+  });
+});
+
+it.each([
+  [false, 'info'],
+  [true, 'warning'],
+])('reports what SCHEMA_UPDATE waits for (overdue: %s)', (overdue, severity) => {
+  const deferral = { reason: 'c3 is not ready', overdue };
+  const members = [
+    machine(1),
+    machine(2, reported(report(2, { schema_update: deferral }))),
+    machine(3),
+  ];
+  expect(diagnose(healthy({ members }))).toMatchObject([
+    { severity, member: 'c2', problem: 'The automatic upgrade of c2 is waiting: c3 is not ready' },
+  ]);
+});

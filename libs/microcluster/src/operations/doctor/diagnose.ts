@@ -25,6 +25,7 @@ import { checkReadiness } from './check-readiness.js';
 import { checkRebuild } from './check-rebuild.js';
 import { checkCopies, checkLinks, checkReplication } from './check-replication.js';
 import { checkRestore } from './check-restore.js';
+import { checkSchemaUpdate } from './check-schema-update.js';
 import { checkSettings } from './check-settings.js';
 import { checkSplit, isExplainedBySplit } from './check-split.js';
 import { checkStorage } from './check-storage.js';
@@ -55,6 +56,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkCopies,
   checkOverload,
   checkLayout,
+  checkSchemaUpdate,
   checkUpgrade,
   checkOnlineUpgrade,
   checkEntities,

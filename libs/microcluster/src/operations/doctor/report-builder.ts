@@ -95,6 +95,7 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   readonly formation: Pick<FormationStatus, 'findings'>;
   readonly backups: { readonly status: BackupStatus[] };
   readonly restores: { readonly status: MemberReport['pending_restore'] };
+  readonly schemaUpdates: { readonly deferral: MemberReport['schema_update'] };
   readonly writes: { readonly report: WriteLoadReport | undefined };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
   readonly servers: Pick<ServerListeners, 'closedPublicServers'>;
@@ -168,6 +169,7 @@ export class ReportBuilder {
     const { listenAddress } = this;
     const { url } = this.deps.management;
     const pendingRestore = this.deps.restores.status;
+    const { deferral } = this.deps.schemaUpdates;
     const writeLoad = this.deps.writes.report;
     const { runtime } = this.deps;
     const heldBy = runtime.isOpen ? runtime.opened.sql.stats.connectionsHeldBy : undefined;
@@ -211,6 +213,7 @@ export class ReportBuilder {
       // Omit the findings without a leader, because every check that uses the database would only repeat that problem.
       ...(findings.length > 0 && database.leader !== '' && { findings }),
       ...(pendingRestore && { pending_restore: pendingRestore }),
+      ...(deferral && { schema_update: deferral }),
       ...(formation.length > 0 && { formation }),
       ...(settings.length > 0 && { settings }),
       ...(backups.length > 0 && { backups }),

@@ -213,6 +213,8 @@ export const memberReportSchema = goObject({
   findings: z.array(reportedFindingSchema).optional(),
   /** Absent unless the application may still use data from before a restore. */
   pending_restore: pendingRestoreSchema.optional(),
+  /** What the member waits for before it runs `SCHEMA_UPDATE`. With `overdue`, it waits without a timeout. */
+  schema_update: z.object({ reason: z.string(), overdue: z.boolean() }).optional(),
   /** What formation waits for, and the problems that it has found. Absent if there are none. */
   formation: z.array(adviceSchema).optional(),
   /** The settings that have no effect. Absent if there are none. */

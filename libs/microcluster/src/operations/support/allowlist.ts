@@ -51,6 +51,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'features',
   'waiting_for',
   'pending_restore',
+  'schema_update',
   'formation',
   'settings',
   'entity_mismatches',
