@@ -269,6 +269,7 @@ export class VirtualCluster {
       members: [...this.rows.values()].map((row): MemberState => ({
         ...row,
         versions: new Map([[APPLICATION, row.schemaExternal]]),
+        requiredFeatures: new Map(),
         compatibility: isAware ? this.marked(row.schemaExternal).compatibility : undefined,
       })),
     };

@@ -267,3 +267,24 @@ it('keeps an extension in use although a waiting release has dropped it', async 
   for (const name of ['n1', 'n2'])
     await expect(start(name, {})).rejects.toThrow('extensions are behind');
 });
+
+describe("a release with a new API extension, whose feature's migration fails on the last member", () => {
+  const previous = { library: [create] };
+  const failing = sql('INSERT INTO missing VALUES (1)');
+  const next = { library: [create, failing], apiExtensions: ['search'], updateTrialTimeout: 0 };
+
+  beforeEach(async () => {
+    await form(previous);
+    await start('n1', next);
+    await expect(start('n2', next)).rejects.toThrow('missing');
+  });
+
+  it('can be rolled back', async () => {
+    for (const name of ['n2', 'n1']) expect(await start(name, previous)).toBe('serving');
+  });
+
+  it('cannot be rolled back once a member serves with the extension', async () => {
+    expect(await start('n1', { ...next, library: [create, contract(failing)] })).toBe('serving');
+    await expect(start('n2', previous)).rejects.toThrow('extensions are behind');
+  });
+});

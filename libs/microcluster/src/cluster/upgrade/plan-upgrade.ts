@@ -95,6 +95,7 @@ export function isOrdinaryRestart(name: string, local: MarkedRelease, state: Sch
   return (
     stored.schemaInternal === internal &&
     state.internal === internal &&
+    !awaitsFeature(stored, state) &&
     isDeepStrictEqual(stored.versions, versions) &&
     isDeepStrictEqual(stored.extensions, local.extensions) &&
     stored.compatibility.requiredSchema === local.compatibility?.requiredSchema &&
@@ -203,16 +204,23 @@ function membersToCompare(
     member.schemaInternal > state.internal;
   // A member that requires an extension waits for each of these members that lacks it.
   const awaited = state.members.filter((it) => !isHalfJoined(it) && !needsMoreThan(applied, it));
-  const isInUse = (name: string): boolean =>
-    isJoining || awaited.every(({ extensions }) => extensions?.includes(name));
   return members.flatMap((member) => {
     if (needsMoreThan(schema, member)) return isJoining ? [member] : [];
+    const isInUse = (name: string): boolean =>
+      isJoining ||
+      (!awaitsFeature(member, state) &&
+        awaited.every(({ extensions }) => extensions?.includes(name)));
     return {
       ...member,
       ...(member.schemaExternal >= oldestCompatible && { schemaExternal: local.versions.external }),
       ...(hasCompatibleExtensions(local, member, isInUse) && { extensions: local.extensions }),
     };
   });
+}
+
+/** Whether the member cannot serve until a feature is migrated. */
+function awaitsFeature({ requiredFeatures }: MemberState, state: SchemaState): boolean {
+  return [...requiredFeatures].some(([name, version]) => version > schemaOf(state, name).applied);
 }
 
 function hasCompatibleExtensions(

@@ -436,7 +436,20 @@ export class UpgradeCoordinator implements MarkedRelease {
 
   private announce(executor: SqlExecutor, memberId: number): Promise<void> {
     const { featureVersions, versions, compatibility } = this;
-    return announceRelease(executor, memberId, featureVersions, versions.external, compatibility);
+    const required = new Map(
+      [...featureVersions.keys()].map((name) => [
+        name,
+        requiredVersion(this.kinds.get(name) ?? []),
+      ]),
+    );
+    return announceRelease(
+      executor,
+      memberId,
+      featureVersions,
+      versions.external,
+      compatibility,
+      required,
+    );
   }
 
   private read<T>(work: (executor: SqlExecutor) => Promise<T>, signal?: AbortSignal): Promise<T> {

@@ -20,6 +20,8 @@ export interface MemberState extends MemberRelease {
   /** The migrations in the member's release. */
   readonly versions: OwnerVersions;
   readonly compatibility: Compatibility | undefined;
+  /** The migrations of its features that it needs in order to serve. Empty for releases up to 0.6. */
+  readonly requiredFeatures: FeatureVersions;
 }
 
 export interface SchemaState {
@@ -38,6 +40,7 @@ const RESERVED = 'core:';
 /** Releases without features leave the rows behind, so they count only while this version matches the member's. */
 const SCHEMA = `${RESERVED}schema`;
 const REQUIRED_SCHEMA = `${RESERVED}required-schema`;
+const REQUIRED_FEATURE = `${RESERVED}required-feature:`;
 const OPTIONAL_EXTENSION = `${RESERVED}optional-extension:`;
 
 /** Stores the parts of a member's release for which its row in the member table has no column. */
@@ -47,9 +50,11 @@ export function announceRelease(
   features: FeatureVersions,
   schema: number,
   { requiredSchema, optionalExtensions }: Compatibility,
+  requiredFeatures: FeatureVersions,
 ): Promise<void> {
   const entries = new Map(features).set(SCHEMA, schema).set(REQUIRED_SCHEMA, requiredSchema);
   for (const name of optionalExtensions) entries.set(OPTIONAL_EXTENSION + name, 1);
+  for (const [name, version] of requiredFeatures) entries.set(REQUIRED_FEATURE + name, version);
   return new FeaturesTable(executor).announce(memberId, entries);
 }
 
@@ -112,6 +117,7 @@ export async function ruleOutRollback(
 function memberState(row: MemberRelease, releases: readonly FeatureRelease[]): MemberState {
   const versions = new Map([[APPLICATION, row.schemaExternal]]);
   const optionalExtensions: string[] = [];
+  const requiredFeatures = new Map<string, number>();
   let compatibility: Compatibility | undefined;
   const own = releases.filter(({ member }) => member === row.name);
   const isCurrent = own.find(({ feature }) => feature === SCHEMA)?.version === row.schemaExternal;
@@ -120,9 +126,11 @@ function memberState(row: MemberRelease, releases: readonly FeatureRelease[]): M
       versions.set(feature, version);
     } else if (feature.startsWith(OPTIONAL_EXTENSION)) {
       optionalExtensions.push(feature.slice(OPTIONAL_EXTENSION.length));
+    } else if (feature.startsWith(REQUIRED_FEATURE)) {
+      requiredFeatures.set(feature.slice(REQUIRED_FEATURE.length), version);
     } else if (feature === REQUIRED_SCHEMA && isCurrent) {
       compatibility = { requiredSchema: version, optionalExtensions };
     }
   }
-  return { ...row, versions, compatibility };
+  return { ...row, versions, compatibility, requiredFeatures };
 }
