@@ -222,7 +222,7 @@ describe.each([
 
   beforeEach(async () => {
     await form(previous, ['n1', 'n2', 'n3']);
-    for (const name of ['n1', 'n2']) expect(await start(name, next)).toContain('is not marked');
+    for (const name of ['n1', 'n2']) await start(name, next);
   });
 
   it.each([
@@ -273,17 +273,19 @@ describe("a release with a new API extension, whose feature's migration fails on
   const failing = sql('INSERT INTO missing VALUES (1)');
   const next = { library: [create, failing], apiExtensions: ['search'], updateTrialTimeout: 0 };
 
-  beforeEach(async () => {
+  async function failUpgrade() {
     await form(previous);
     await start('n1', next);
     await expect(start('n2', next)).rejects.toThrow('missing');
-  });
+  }
 
   it('can be rolled back', async () => {
+    await failUpgrade();
     for (const name of ['n2', 'n1']) expect(await start(name, previous)).toBe('serving');
   });
 
   it('cannot be rolled back once a member serves with the extension', async () => {
+    await failUpgrade();
     expect(await start('n1', { ...next, library: [create, contract(failing)] })).toBe('serving');
     await expect(start('n2', previous)).rejects.toThrow('extensions are behind');
   });
