@@ -58,6 +58,8 @@ export function Failure(props: {
 /** Renders a resource's data, or its loading or error state. Outdated data remains, grayed and dated. */
 export function Loaded<T>(props: {
   readonly resource: Resource<T>;
+  /** Shows outdated data without a warning. */
+  readonly isFailureExpected?: boolean;
   readonly children: (data: T) => ComponentChildren;
 }): JSX.Element {
   const { resource } = props;
@@ -72,7 +74,7 @@ export function Loaded<T>(props: {
     );
   }
   // If the member is unreachable, one banner says so for the whole page.
-  const isStale = error !== undefined && !isDisconnected.value;
+  const isStale = error !== undefined && !isDisconnected.value && props.isFailureExpected !== true;
   return (
     <>
       {isStale && (

@@ -6,7 +6,7 @@ import { clockOffsetMs, now } from '../api/clock.js';
 import { useOverview } from '../api/overview.js';
 import { useLoader } from '../api/resource.js';
 import { isDisconnected, sessionCheck } from '../api/session.js';
-import { isRunning, update } from '../api/update.js';
+import { isRestartExpected, update } from '../api/update.js';
 import { Notice } from '../components/notice.js';
 import { formatTime } from '../format.js';
 import { DatabaseBanner, useDatabaseCheck } from './database-banner.js';
@@ -59,14 +59,14 @@ export function ConnectionBanner(props: {
   const reloadHint =
     isOnVirtualAddress === true &&
     " If it does not, reload it to accept the next member's certificate. You stay logged in.";
-  if (isAt(['updates']) && isRunning(update.data?.rollout)) {
+  if (isAt(['updates']) && isRestartExpected()) {
     const isSilent = isDisconnected.value || update.error !== undefined;
     if (!isSilent && !isDatabaseDown.value) return null;
     return (
       <Notice>
         <p role="status">
           {isSilent
-            ? `${serving} is restarting. This page shows the progress of ${formatTime(update.loadedAt)}, and continues automatically.`
+            ? `${serving} is restarting. This page shows the state of ${formatTime(update.loadedAt)}, and continues automatically.`
             : `The database is unavailable on ${serving} at this step of the update.`}
           {isSilent && reloadHint}
         </p>

@@ -7,6 +7,7 @@ import { Details } from '../../components/details.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Progress } from '../../components/progress.js';
+import { microctl } from '../../format.js';
 import { FailureNotice } from './failure-notice.js';
 
 interface PlanProps {
@@ -21,9 +22,8 @@ export function PlanPanel({ plan }: PlanProps): JSX.Element {
         {state === 'checking' && (
           <Progress label="The members are checking the file" fraction={undefined} />
         )}
-        {problems.map((problem) => (
-          <FailureNotice key={problem.member} {...problem} />
-        ))}
+        {state === 'blocked' &&
+          problems.map((problem) => <FailureNotice key={problem.member} {...problem} />)}
         <DeletedData plan={plan} />
         {effects?.warnings.map((warning) => (
           <Notice key={warning} tone="warning">
@@ -78,7 +78,7 @@ function InstallDialog({ plan }: PlanProps): JSX.Element {
       title={`Install ${version} on all members?`}
       confirm="Install"
       danger={effects?.online !== true || effects.deleted.length > 0}
-      command={undefined}
+      command={microctl('update', 'FILE')}
       run={() => changeUpdate('start', id).then(() => 'The update has started.')}
     >
       <DeletedData plan={plan} />
@@ -93,7 +93,7 @@ function DiscardDialog({ plan }: PlanProps): JSX.Element {
     <ActionDialog
       title={`Discard ${plan.version}?`}
       confirm="Discard"
-      command={undefined}
+      command={microctl('update', 'cancel')}
       run={() => changeUpdate('cancel', plan.id).then(() => 'The file was discarded.')}
     >
       <p>The members keep their release. You can upload the file again.</p>

@@ -1,13 +1,14 @@
 /** The running update, or the result of the last one. */
 import type { Rollout, UpdateStatus } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
-import { changeUpdate, isRunning } from '../../api/update.js';
+import { changeUpdate, isRunning, update } from '../../api/update.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Details } from '../../components/details.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Progress } from '../../components/progress.js';
 import { Time } from '../../components/time.js';
+import { microctl } from '../../format.js';
 import { SupportButton } from '../overview/support-button.js';
 import { FailureNotice } from './failure-notice.js';
 
@@ -37,7 +38,12 @@ export function RolloutPanel(props: {
   const actions = (
     <>
       {rollout.can_cancel && (
-        <ActionButton dialog={<CancelDialog rollout={rollout} />}>Cancel update</ActionButton>
+        <ActionButton
+          disabled={update.error !== undefined}
+          dialog={<CancelDialog rollout={rollout} />}
+        >
+          Cancel update
+        </ActionButton>
       )}
       {failure !== null && <SupportButton />}
     </>
@@ -46,7 +52,7 @@ export function RolloutPanel(props: {
     <Panel title={titleOf(rollout)} actions={actions}>
       <div class="padded stack">
         {isRunning(rollout) && paused === null && (
-          <Progress label="The cluster continues if you close this page" fraction={undefined} />
+          <Progress label="The update continues if you close this page" fraction={undefined} />
         )}
         {paused !== null && (
           <Notice tone="warning">
@@ -67,7 +73,7 @@ function CancelDialog({ rollout }: { readonly rollout: Rollout }): JSX.Element {
       confirm="Roll back"
       dismiss="Keep updating"
       danger
-      command={undefined}
+      command={microctl('update', 'cancel')}
       run={() => changeUpdate('cancel', rollout.id).then(() => 'The rollback has started.')}
     >
       <p>Each member that has installed it restarts with its previous release.</p>

@@ -2,7 +2,7 @@ import type { UpdateStatus } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { messageOf } from '../../api/client.js';
-import { isRunning, update, UPDATE_PATH } from '../../api/update.js';
+import { isRestartExpected, isRunning, update, UPDATE_PATH } from '../../api/update.js';
 import { upload, type UploadOptions } from '../../api/upload.js';
 import { Notice } from '../../components/notice.js';
 import { Page, Panel } from '../../components/panel.js';
@@ -21,15 +21,12 @@ const COLUMNS: readonly Column<UpdateStatus['members'][number]>[] = [
 
 export function UpdatesPage(): JSX.Element {
   useEffect(() => update.start(), []);
-  const { data } = update;
   return (
     <Page title="Updates">
-      {data !== undefined && isRunning(data.rollout) ? (
-        // A failed poll is expected now, and the connection banner explains it.
-        <Status {...data} />
-      ) : (
-        <Loaded resource={update}>{(status) => <Status {...status} />}</Loaded>
-      )}
+      {/* During a rollout, the connection banner explains a failed poll. */}
+      <Loaded resource={update} isFailureExpected={isRestartExpected()}>
+        {(status) => <Status {...status} />}
+      </Loaded>
     </Page>
   );
 }
