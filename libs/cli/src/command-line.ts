@@ -1,5 +1,5 @@
 /** Helpers that declare commands and their groups. */
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, type CommandOptions, InvalidArgumentError, Option } from 'commander';
 import { parseTimeLimit } from '@microcluster/nest/operator-input';
 import { describeError } from './errors.js';
 
@@ -12,8 +12,9 @@ export function leaf(
   usage: string,
   description: string,
   timeout: string,
+  options?: CommandOptions,
 ): Command {
-  const command = parent.command(usage).description(description);
+  const command = parent.command(usage, options).description(description);
   const limit = new Option('-t, --timeout <time>', 'timeout in seconds, or as 1m30s; 0 disables it')
     .default(parseTimeLimit(timeout), timeout)
     .argParser(parseTimeoutOption);

@@ -18,7 +18,7 @@ const UNKNOWN = 'The request may or may not have taken effect (OUTCOME_UNKNOWN)'
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-export interface RequestOptions extends Pick<ClientRequestOptions, 'accept'> {
+export interface RequestOptions extends Pick<ClientRequestOptions, 'accept' | 'headers'> {
   readonly body?: unknown;
   readonly query?: Readonly<Record<string, string>>;
   /** Called with the age of the response in seconds, if the daemon returns stale data. */

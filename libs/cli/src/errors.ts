@@ -4,10 +4,11 @@
 export class InterruptedError extends Error {
   override readonly name = 'InterruptedError';
 
-  constructor(cause: unknown) {
-    super('the daemon may still complete the operation, so check before you retry it', {
-      cause,
-    });
+  constructor(
+    cause: unknown,
+    message = 'the daemon may still complete the operation, so check before you retry it',
+  ) {
+    super(message, { cause });
   }
 }
 

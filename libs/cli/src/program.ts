@@ -27,6 +27,7 @@ import type { Definitions } from './definitions/definitions.js';
 import { defineFormation, defineSecret } from './definitions/formation.js';
 import { defineLibraryCommands, peek } from './definitions/libraries.js';
 import { defineTokens } from './definitions/tokens.js';
+import { defineUpdate } from './definitions/update.js';
 import { defineVirtualAddress } from './definitions/virtual-address.js';
 import { InterruptedError } from './errors.js';
 import { escapeLines, unescaped } from './output/escaping-terminal.js';
@@ -84,6 +85,7 @@ export async function run(
     if (!names.includes('status')) defineStatus(program, definitions);
     if (!names.includes('database')) defineDatabase(program, definitions);
     if (!names.includes('users')) defineUsers(program, definitions);
+    if (!names.includes('update')) defineUpdate(program, definitions);
     await program.parseAsync([...argv], { from: 'user' });
     return command.code;
   } catch (error) {
@@ -166,7 +168,7 @@ function defineCommands(
   // These built-in commands were added later, so an application's command with the same name takes precedence.
   const isAdded = (name: string): boolean =>
     added.some(({ usage }) => usage.split(' ')[0] === name);
-  // A library's command group may have the name of `status`, `database` or `users`.
+  // A library's command group may have the name of `status`, `database`, `update` or `users`.
   const { name: typed, subcommand } = peek(argv);
 
   program.commandsGroup('Formation:');
@@ -180,6 +182,7 @@ function defineCommands(
   defineCluster(program, definitions);
   defineCertificates(program, definitions);
   if (!isAdded('virtual-address')) defineVirtualAddress(program, definitions, terminal);
+  if (!isAdded('update') && typed !== 'update') defineUpdate(program, definitions);
 
   program.commandsGroup('Monitoring:');
   const isGroup = typed === 'status' && subcommand !== undefined;
