@@ -128,6 +128,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/control/shutdown',
     'GET /core/internal/report',
     'GET /core/internal/support',
+    'GET /core/1.0/support-archive',
   ],
   'volumes:write': ['POST /core/features/volumes/{name}'],
   'data:read': [

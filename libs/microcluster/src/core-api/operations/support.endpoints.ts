@@ -1,6 +1,11 @@
-/** `GET /core/internal/support`, for `microctl support`. Go Microcluster has no such endpoint. */
+/** Support archives. Go Microcluster has no such endpoints. */
+import { anySignal } from '@microcluster/dqlite/internal/any-signal';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Inject, Injectable } from '@nestjs/common';
-import { CoreRoute } from '../../http/core-router/core-route.js';
+import { MicroclusterClient } from '../../client/microcluster-client.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { UNIX_LISTENER } from '../../http/access/listener-names.js';
+import { CoreRoute, RawReply, type CoreRequest } from '../../http/core-router/core-route.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
 import { isAllowedMetric } from '../../operations/support/allowlist.js';
@@ -14,15 +19,55 @@ import {
 import { clusterEventSchema } from '../../protocol/cluster-events.js';
 import { encodeValue } from '../../protocol/parse-body.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { StateDirectory } from '../../state/state-directory.js';
 
-/** Also responds while the database is closed, and needs no quorum. */
+const GZIP = 'application/gzip';
+
+/** They also respond while the database is closed, and need no quorum. */
 @Injectable()
 export class SupportEndpoints {
+  private isCollecting = false;
+
   constructor(
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly events: EventLog,
     private readonly metrics: Metrics,
+    private readonly state: StateDirectory,
   ) {}
+
+  @CoreRoute('GET', '/core/1.0/support-archive', {
+    scope: 'daemon',
+    audit: 'support.download',
+    listeners: [UNIX_LISTENER],
+    allowedBeforeInit: true,
+    doc: { summary: 'Download the archive that microctl support writes', rawType: GZIP },
+  })
+  async archive({ signal, draining }: CoreRequest): Promise<RawReply> {
+    if (this.isCollecting) {
+      const reason = 'Another support archive is being collected; try again in a minute';
+      throw new MicroclusterError('CONFLICT', { reason });
+    }
+    this.isCollecting = true;
+    try {
+      const { packSupportArchive } =
+        await import('../../operations/support/write-support-archive.js');
+      const { path: stateDir, controlSocketPath: socketPath } = this.state;
+      const localClient = (): MicroclusterClient => new MicroclusterClient({ socketPath });
+      const { bytes } = await packSupportArchive(
+        { stateDir, socketPath, localClient },
+        { signal: anySignal(signal, draining) },
+      );
+      const time = currentDate()
+        .toISOString()
+        .replaceAll(/:|\.\d+/g, '');
+      return new RawReply(200, bytes, {
+        'Content-Type': GZIP,
+        'Content-Disposition': `attachment; filename="support-${time}.tar.gz"`,
+      });
+    } finally {
+      this.isCollecting = false;
+    }
+  }
 
   @CoreRoute('GET', SUPPORT_PATH, {
     scope: 'daemon',

@@ -4,6 +4,7 @@
  */
 import { clusterEventSchema } from '../../protocol/cluster-events.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
+import type { UpdateFailure, UpdateStatus } from '../../protocol/updates.js';
 import type { Facts, MemberResponse } from '../doctor/facts.js';
 import type { MemberReport } from '../doctor/report.js';
 import { METRICS } from '../metrics/metric-catalog.js';
@@ -127,6 +128,43 @@ export function allowedMember(member: ClusterMember): object {
     schema_external_version,
     extensions,
   };
+}
+
+/** Omits log lines, release notes, the dry run's output and the administrators' names. */
+export function allowedUpdate({ unsupported, members, plan, rollout }: UpdateStatus): object {
+  const failureOf = ({ member, message }: UpdateFailure): object => ({
+    member,
+    step: withoutCause(message),
+  });
+  return {
+    unsupported,
+    members: members.map(({ name, version, progress }) => ({
+      name,
+      version,
+      progress: progress && withoutCause(progress),
+    })),
+    plan: plan && {
+      version: plan.version,
+      state: plan.state,
+      online: plan.effects?.online,
+      problems: plan.problems.map(failureOf),
+    },
+    rollout: rollout && {
+      version: rollout.version,
+      state: rollout.state,
+      started_at: rollout.started_at,
+      ended_at: rollout.ended_at,
+      has_backup: rollout.backup !== null,
+      is_canceled: rollout.canceled_by !== null,
+      paused: rollout.paused && withoutCause(rollout.paused),
+      failure: rollout.failure && failureOf(rollout.failure),
+    },
+  };
+}
+
+/** The messages of an update name the step first. They quote its cause after a colon or in parentheses. */
+function withoutCause(message: string): string {
+  return message.replace(/\s*(?::\s|[(\n]).*/s, '');
 }
 
 /** Keeps the known fields of the known types. Of an event with a message, it keeps only what identifies it. */

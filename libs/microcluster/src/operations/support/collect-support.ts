@@ -3,6 +3,8 @@ import { readMemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { errorMessage } from '../../errors/causes.js';
 import { sameAddress } from '../../protocol/address.js';
+import { parseValue } from '../../protocol/parse-body.js';
+import { UPDATE_PATH, updateStatusSchema } from '../../protocol/updates.js';
 import { enginesOf } from '../doctor/check-database-processes.js';
 import {
   collectFacts,
@@ -13,10 +15,13 @@ import {
 import { diagnose } from '../doctor/diagnose.js';
 import type { Facts, MemberFacts } from '../doctor/facts.js';
 import { fetchReport } from '../doctor/survey-steps.js';
-import { allowedFacts, allowedMember, allowedReport } from './allowlist.js';
+import { allowedFacts, allowedMember, allowedReport, allowedUpdate } from './allowlist.js';
 import { ArchiveContents } from './archive-contents.js';
 import { collectMember, type Call } from './collect-member.js';
 import { collectState } from './collect-state.js';
+
+/** The status of an update waits for the database, and then for the members that do not respond. */
+const UPDATE_TIMEOUT_FACTOR = 4;
 
 /** Tells the reader where to find what no archive contains. */
 const NEVER_COLLECTED = [
@@ -24,6 +29,7 @@ const NEVER_COLLECTED = [
   "The application's rows, and the metrics of the application and its libraries",
   'The message and data of published events; "microctl events --after start" shows them',
   'The text of the findings of the application and its libraries; "microctl doctor" shows it',
+  'The causes and log lines of a failed update; "microctl update status" shows them',
   "The daemons' logs, which the service manager keeps",
 ];
 
@@ -47,7 +53,12 @@ export async function collectSupport(
   options.onProgress?.('Collecting events and metrics');
   await Promise.all([
     collectState(facts, contents),
-    ...(facts.self === undefined ? [collectUninitialized(daemon, facts, contents, call)] : []),
+    (facts.self === undefined ? collectUninitialized : collectUpdate)(
+      daemon,
+      facts,
+      contents,
+      call,
+    ),
     ...facts.members.map((member) => collectFrom(member, daemon, facts, contents, call)),
   ]);
   // Throw after an abort, because aborted requests would look like unreachable members.
@@ -120,6 +131,26 @@ async function collectUninitialized(
       const { report } = await fetchReport(client, call);
       contents.addJson(`${folder}/report.json`, allowedReport(report));
       await collectMember(client, folder, contents, call);
+    },
+  );
+}
+
+async function collectUpdate(
+  daemon: LocalDaemon,
+  { daemonError }: Facts,
+  contents: ArchiveContents,
+  call: Call,
+): Promise<void> {
+  const file = 'update.json';
+  if (daemonError !== undefined) return contents.addMissing(file, daemonError);
+  const timeoutMs = UPDATE_TIMEOUT_FACTOR * call.timeoutMs;
+  await withClient(
+    () => daemon.localClient(),
+    file,
+    contents,
+    async (client) => {
+      const body = await client.request('GET', UPDATE_PATH, { ...call, timeoutMs });
+      contents.addJson(file, allowedUpdate(parseValue(updateStatusSchema, body, 'update')));
     },
   );
 }

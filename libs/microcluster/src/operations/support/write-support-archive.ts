@@ -1,4 +1,4 @@
-/** Writes a support archive atomically, with mode 0600. */
+/** Packs a support archive, and writes it atomically with mode 0600. */
 import { stat } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
@@ -29,6 +29,17 @@ export async function writeSupportArchive(
   if ((await stat(file).catch(() => undefined))?.isFile() === false) {
     throw unwritable(file, new Error('it is not a regular file; specify a file name'));
   }
+  const { bytes, ...archive } = await packSupportArchive(daemon, options);
+  await writeFileAtomic(file, bytes, 0o600).catch((cause: unknown) => {
+    throw unwritable(file, cause);
+  });
+  return archive;
+}
+
+export async function packSupportArchive(
+  daemon: LocalDaemon,
+  options: CollectOptions,
+): Promise<SupportArchive & { readonly bytes: Buffer }> {
   const { files, missing } = await collectSupport(daemon, options);
   const names = [...files.keys()].toSorted();
   const mtime = currentDate();
@@ -36,11 +47,7 @@ export async function writeSupportArchive(
     (name) =>
       new WriteEntry({ path: `${ROOT}/${name}`, mode: 0o600, mtime }, files.get(name) ?? ''),
   );
-  const archive = await buffer(create({ gzip: true }, entries));
-  await writeFileAtomic(file, archive, 0o600).catch((cause: unknown) => {
-    throw unwritable(file, cause);
-  });
-  return { files: names, missing };
+  return { files: names, missing, bytes: await buffer(create({ gzip: true }, entries)) };
 }
 
 function unwritable(file: string, cause: unknown): Error {
