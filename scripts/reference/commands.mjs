@@ -43,6 +43,7 @@ Libraries add commands such as [\`jobs\`](services/schedule.md#operate), [\`queu
 - \`restore\`, \`backups verify\` and \`backups download\` accept every location that \`backups list\` prints. Without credentials for S3, they read the daemon's destination through the daemon. \`microctl\` decrypts the backup itself.
 - Without a location, \`--latest\` uses S3, or else the member's directory, or else the automatic backups of all members. It never chooses a backup from before a restore.
 - \`backups set\` and \`backups test\` take the access key from \`--credentials-file\`, or else from \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`. Otherwise they keep the stored key, or prompt for one if the endpoint is new.
+- \`update FILE\` is short for \`update install FILE\`. It exits with 0 only after all members run the release. After Ctrl-C, a started update continues.
 - If \`cluster load\` is interrupted, run it again. \`--timeout\` aborts \`cluster edit\` only before the first change.
 - \`cluster list --local\` adds the Raft log position as \`log_term\` and \`log_index\`, which are the last two columns in CSV.
 - \`--url\` follows no redirects, and accepts \`http://\` only for a loopback address.

@@ -5,14 +5,18 @@ import { once } from 'node:events';
 import { appendFile, mkdtemp, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
+import { MicroclusterClient } from '@microcluster/nest/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { freeAddresses } from '../support/addresses.js';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
 
 const random = (bytes = 12): string => randomBytes(bytes).toString('hex');
+const ARCHIVE_PATH = '/core/1.0/support-archive';
 const PLANTED = {
   customer: random(),
   row: random(),
@@ -34,6 +38,7 @@ const bucket = createServer(({ headers }, response) => {
 let cluster: DaemonCluster;
 let c1: Daemon;
 let c2: Daemon;
+let management: string;
 
 beforeAll(async () => {
   await once(bucket.listen(0, '127.0.0.1'), 'listening');
@@ -52,6 +57,8 @@ beforeAll(async () => {
     },
   });
   [c1, c2] = [cluster.member(1), cluster.member(2)];
+  management = `http://${await freeAddresses(1)}`;
+  c2.nextArguments.push('--management-address', management);
   const secretFile = join(cluster.directory, 'secret');
   await writeFile(secretFile, PLANTED.formationSecret, { mode: 0o600 });
   for (const { name, nextEnvironment } of cluster.members) {
@@ -76,13 +83,14 @@ afterAll(async () => {
   await cluster?.close();
 });
 
-/** Runs the command, unpacks its archive with `tar`, and searches it for secrets. */
+/** Runs the command, or stores a downloaded archive. Unpacks it with `tar`, and searches it for secrets. */
 async function archiveOf(
-  member: Daemon,
+  source: Daemon | Buffer,
 ): Promise<{ files: Record<string, string>; missing: string[] }> {
   const folder = await mkdtemp(join(cluster.directory, 'archive-'));
   const file = join(folder, 'support.tar.gz');
-  expect(await member.control('support', file)).toBe(`${file}\n`);
+  if (Buffer.isBuffer(source)) await writeFile(file, source, { mode: 0o600 });
+  else expect(await source.control('support', file)).toBe(`${file}\n`);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   expect(await readdir(folder)).toEqual(['support.tar.gz']);
   await promisify(execFile)('tar', ['-xzf', file, '-C', folder]);
@@ -101,12 +109,24 @@ async function archiveOf(
   return { files, missing: index.missing.map(({ item }) => item) };
 }
 
+async function download({ stateDir }: Daemon): Promise<{ status: number; bytes: Buffer }> {
+  const client = new MicroclusterClient({ socketPath: join(stateDir, 'control.socket') });
+  try {
+    const { status, body } = await client.raw('GET', ARCHIVE_PATH, { timeoutMs: 0 });
+    return { status, bytes: await buffer(body) };
+  } finally {
+    await client.close();
+  }
+}
+
 it('describes a daemon that is not in a cluster', async () => {
   const { files, missing } = await archiveOf(c1);
   expect(files['doctor.json']).toContain('"check": "formation"');
   expect(files['daemon/report.json']).toContain('"version": "7.1.0"');
   expect(files['daemon/metrics.txt']).toContain('microcluster_database_open 0');
   expect(missing).toContain('member-table.json');
+  const downloaded = await archiveOf((await download(c1)).bytes);
+  expect(Object.keys(downloaded.files)).toEqual(Object.keys(files));
 });
 
 it('collects from all members, and leaves out secrets and application data', async () => {
@@ -149,12 +169,39 @@ it('collects from all members, and leaves out secrets and application data', asy
   expect(files['members/c2/details.json']).toContain(process.versions.node);
 });
 
+it('lets a browser download the same archive with a ticket, and audits that', async () => {
+  const token = await c2.control('api-tokens', 'create', 'supporter', '--scopes', 'daemon');
+  const issued = await fetch(`${management}/core/1.0/tickets`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${token.trim()}` },
+    body: JSON.stringify({ path: ARCHIVE_PATH }),
+  });
+  const { ticket } = (await issued.json()).metadata;
+  secrets.push(token.trim(), ticket);
+  const response = await fetch(`${management}${ARCHIVE_PATH}?${new URLSearchParams({ ticket })}`);
+  expect(response.headers.get('content-disposition')).toMatch(
+    /^attachment; filename="support-[\dTZ-]+\.tar\.gz"$/,
+  );
+  const { files, missing } = await archiveOf(Buffer.from(await response.arrayBuffer()));
+  expect(missing).toEqual([]);
+  expect(Object.keys(files)).toEqual(Object.keys((await archiveOf(c2)).files));
+  expect(files['update.json']).toContain('cannot install an update file');
+  expect(await c2.control('audit', '--actor', 'supporter')).toContain('support.download');
+});
+
 it('works without a quorum, and says which member is down', async () => {
   await c1.kill();
   const { files, missing } = await archiveOf(c2);
   expect(missing).toContain('members/c1');
   expect(files['members/c2/metrics.txt']).toContain('microcluster_has_leader 0');
   expect(files['doctor.json']).toContain('"check": "quorum"');
+});
+
+it('collects one download at a time, also without a quorum', async () => {
+  const responses = await Promise.all([download(c2), download(c2)]);
+  const [served, refused] = responses.toSorted((a, b) => a.status - b.status);
+  expect([served.status, refused.status]).toEqual([200, 409]);
+  expect((await archiveOf(served.bytes)).missing).toContain('members/c1');
 });
 
 it('describes the state directory of a stopped daemon, even with keys in the wrong files', async () => {

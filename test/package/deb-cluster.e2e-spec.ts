@@ -131,6 +131,14 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl && keepaliv
       await expect(machines[0].run('notesctl console --setup')).rejects.toThrow('no setup page');
     });
 
+    it("collects a complete support archive inside the service's sandbox", async () => {
+      const index = await machines[0].run(`
+        token=$(notesctl api-tokens create support --scopes daemon 2> /dev/null)
+        curl --fail --silent --oauth2-bearer "$token" http://127.0.0.1:8444/core/1.0/support-archive |
+          tar -xzO support/index.json`);
+      expect(JSON.parse(index)).toMatchObject({ collected_on: 'n1', missing: [] });
+    });
+
     it("stores backups in the guide's directory", async () => {
       await machines[0].run(`
         echo MICROCLUSTER_BACKUP_DIRECTORY=/srv/backups/notes >> /etc/notes/notes.env

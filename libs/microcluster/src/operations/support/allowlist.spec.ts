@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { row } from '../doctor/facts.fixture.js';
 import { memberReportSchema } from '../doctor/report.js';
-import { allowedEvents, allowedMember, allowedMetrics, REPORT_FIELDS } from './allowlist.js';
+import {
+  allowedEvents,
+  allowedMember,
+  allowedMetrics,
+  allowedUpdate,
+  REPORT_FIELDS,
+} from './allowlist.js';
 
 describe('the allowlist of support archives', () => {
   it("has a decision for every field of a member's report", () => {
@@ -41,6 +47,36 @@ describe('the allowlist of support archives', () => {
       { ...changed, time },
       { ...common, type: 'database-repaired', time },
     ]);
+  });
+
+  it("keeps the member and the step of an update's failure, but not its cause", () => {
+    const failure = (message) => ({ member: 'c2', message, log: ['hidden'] });
+    const common = { id: 'a', version: '1:2.0' };
+    const allowed = allowedUpdate({
+      unsupported: null,
+      members: [{ name: 'c2', version: '1.0', progress: 'Rolling back' }],
+      plan: {
+        ...common,
+        notes: 'hidden',
+        state: 'blocked',
+        problems: [failure('The dry run has failed: hidden\nhidden')],
+        effects: { online: true, dry_run: 'hidden', warnings: ['hidden'], deleted: ['hidden'] },
+      },
+      rollout: {
+        ...common,
+        state: 'rolling-back',
+        started_by: 'hidden',
+        canceled_by: 'hidden',
+        backup: 'hidden',
+        paused: 'c1 is not healthy (hidden), so hidden',
+        failure: failure('The member fails its rollout probe (dns: hidden)'),
+      },
+    });
+    expect(JSON.stringify(allowed)).not.toContain('hidden');
+    expect(allowed).toMatchObject({
+      plan: { problems: [{ member: 'c2', step: 'The dry run has failed' }] },
+      rollout: { failure: { member: 'c2', step: 'The member fails its rollout probe' } },
+    });
   });
 
   it('keeps only the metrics of the framework and of the process', () => {
