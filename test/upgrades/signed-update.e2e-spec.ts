@@ -283,3 +283,19 @@ describe('a waiting upgrade', () => {
     expect(problems).toMatchObject([{ message: expect.stringMatching(/dry run has failed/) }]);
   });
 });
+
+it.each(['dqlite', 'sqlite'])('updates an only member on %s, with an outage', async (engine) => {
+  await using single = await prepare(1, '1');
+  const member = single.member(1);
+  await using _installer = await new FakeInstaller(member, RELEASES, '1.0.0').prepare();
+  member.nextEnvironment['MICROCLUSTER_ENGINE'] = engine;
+  await form([member]);
+  members = [member];
+
+  expect((await start('1.1.0')).effects).toMatchObject({
+    online: false,
+    availability: expect.stringContaining('short outage'),
+  });
+  await until({ rollout: { state: 'completed', backup: null }, ...versions('1.1.0') });
+  await eventually('the contract', TIMEOUT_MS, async () => expect(await schema()).toBe(3));
+});

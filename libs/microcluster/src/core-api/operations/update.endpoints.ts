@@ -1,12 +1,16 @@
 /** Updates from a signed file (protocol.md, "Updates"). Go Microcluster has no such endpoints. */
-import { open } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { Injectable } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER, UNIX_LISTENER } from '../../http/access/listener-names.js';
 import { CoreRoute, RawReply, type CoreRequest } from '../../http/core-router/core-route.js';
 import { LocalInstaller } from '../../operations/update/local-installer.js';
-import { MEMBER_UPDATE_FILE_PATH } from '../../operations/update/update-follower.js';
+import {
+  MEMBER_UPDATE_FILE_PATH,
+  UpdateFollower,
+} from '../../operations/update/update-follower.js';
 import {
   MEMBER_UPDATE_PATH,
   updateReportSchema,
@@ -38,6 +42,7 @@ export class UpdateEndpoints {
     private readonly updates: Updates,
     private readonly survey: UpdateSurvey,
     private readonly installer: LocalInstaller,
+    private readonly follower: UpdateFollower,
   ) {}
 
   @CoreRoute('GET', UPDATE_PATH, {
@@ -104,6 +109,7 @@ export class UpdateEndpoints {
     },
   })
   report(): Promise<UpdateReport> {
+    this.follower.wake();
     return this.survey.report();
   }
 
@@ -113,10 +119,12 @@ export class UpdateEndpoints {
     doc: { summary: 'Send another member the uploaded update file', rawType: BINARY },
   })
   async send(): Promise<RawReply> {
-    const file = await open(this.installer.file).catch((cause: unknown) => {
+    const { file } = this.installer;
+    const { size } = await stat(file).catch((cause: unknown) => {
       if (!isSystemError(cause, 'ENOENT')) throw cause;
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: 'Update file' });
     });
-    return new RawReply(200, file.createReadStream(), { 'Content-Type': BINARY });
+    const headers = { 'Content-Type': BINARY, 'Content-Length': String(size) };
+    return new RawReply(200, createReadStream(file), headers);
   }
 }

@@ -27,8 +27,12 @@ const recordSchema = z.looseObject({
       turn: z.string().nullable(),
       /** Whether this is a waiting upgrade. */
       waiting: z.boolean(),
-      /** Whether a migration ends the compatibility with the previous release. */
+      /** Whether the start of the member that has the turn may end the compatibility with the previous release. */
       irreversible: z.boolean(),
+      /** Whether that member must not stop yet. */
+      hold: z.boolean().optional(),
+      /** The members whose installer has not finished its rollback in time. */
+      abandoned: z.array(z.string()).optional(),
       migration_seconds: z.number(),
     })
     .loose()

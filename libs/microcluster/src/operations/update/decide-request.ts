@@ -37,8 +37,9 @@ export function decideRequest(
         return { id, action: 'finish' };
       if (rollout.turn !== name) return undefined;
       if (rollout.state === 'rolling-back') return { id, action: 'roll-back' };
-      const { migration_seconds, irreversible } = rollout;
-      return isBusy ? undefined : { id, action: 'install', migration_seconds, irreversible };
+      if (isBusy && status.phase !== 'installing') return undefined;
+      const { migration_seconds, irreversible, hold = false } = rollout;
+      return { id, action: 'install', migration_seconds, irreversible, hold };
     }
     if (isBusy || upload === undefined) return { id, action: 'roll-back' };
   }

@@ -8,6 +8,8 @@ import type { SurveyedMember } from './update-survey.js';
 const INSTALL_TIMEOUT_MS = 30 * 60_000;
 /** How long a member that has been restarted may fail its probe. */
 const RETURN_TIMEOUT_MS = 3 * 60_000;
+/** How long a rollback waits for members that do not respond. */
+const SILENCE_TIMEOUT_MS = 20_000;
 /** With fewer voters, every restart of one costs the quorum. */
 export const MIN_VOTERS = 3;
 
@@ -102,15 +104,15 @@ function update(rollout: StoredRollout, members: Members): Step | Wait {
         outcome: { action: 'update.install', target: turn, ok: true },
       };
     const silent = members.find(({ name, report }) => name !== turn && report === undefined);
+    const hold = silent !== undefined;
+    if (hold !== (rollout.hold ?? false)) return { change: { hold } };
+    if (hold) return { paused: obstacleOf(silent) ?? null };
     const ms = INSTALL_TIMEOUT_MS + rollout.migration_seconds * 1_000;
     const step = fail(
       turn,
       `The member has not finished within ${Math.round(ms / 60_000)} minutes`,
     );
-    return {
-      paused: (silent && obstacleOf(silent)) ?? null,
-      deadline: { subject: turn, ms, step },
-    };
+    return { paused: null, deadline: { subject: turn, ms, step } };
   }
 
   const [obstacle] = members.flatMap((member) => obstacleOf(member) ?? []);
@@ -128,35 +130,20 @@ function update(rollout: StoredRollout, members: Members): Step | Wait {
   const rank = ({ report, isLeader }: SurveyedMember): number =>
     (report?.is_witness === isProven ? 0 : 2) + Number(isLeader) * (isProven ? 4 : 1);
   const [next] = remaining.toSorted((a, b) => rank(a) - rank(b));
-  return next === undefined ? end(version, 'completed') : { change: { turn: next.name } };
+  if (next === undefined) return end(version, 'completed');
+  const irreversible = rollout.waiting && remaining.length === 1;
+  return { change: { turn: next.name, hold: false, irreversible } };
 }
 
 /** A member that does not respond is left out. It rolls back when it reads that the rollout has ended. */
 function rollBack(rollout: StoredRollout, members: Members): Step | Wait {
-  const { id, version, turn } = rollout;
+  const { id, turn, abandoned = [] } = rollout;
   const current = members.find(({ name }) => name === turn);
-  if (current !== undefined) {
-    const phase = statusOf(current, id)?.phase;
-    // In the phase `checked`, the installer may be about to act on an earlier request.
-    const isBusy = phase === 'checked' || isInstalling(current, id);
-    const isBack = !isBusy && obstacleOf(current) === undefined;
-    const ok = isBack && phase !== 'failed';
-    const step = {
-      change: { turn: null },
-      outcome: { action: 'update.roll-back', target: current.name, ok },
-    };
-    if (isBack) return step;
-    const ms = isInstalling(current, id) ? INSTALL_TIMEOUT_MS : RETURN_TIMEOUT_MS;
-    return { paused: null, deadline: { subject: `${current.name} ${ms}`, ms, step } };
-  }
-
+  if (current !== undefined) return awaitRollback(rollout, current);
   const [next] = members
-    .filter((member) => isInstalling(member, id))
+    .filter((member) => isInstalling(member, id) && !abandoned.includes(member.name))
     .toSorted((a, b) => Number(a.isLeader) - Number(b.isLeader));
-  if (next === undefined) {
-    const stuck = members.find((member) => statusOf(member, id)?.phase === 'failed');
-    return stuck ? end(version, 'failed', failureOf(stuck, id)) : end(version, 'rolled-back');
-  }
+  if (next === undefined) return endRollback(rollout, members);
   const voters = members.filter(({ isVoter }) => isVoter);
   const others = voters.filter((member) => member !== next);
   const obstacles = others.flatMap((member) => obstacleOf(member) ?? []);
@@ -166,6 +153,37 @@ function rollBack(rollout: StoredRollout, members: Members): Step | Wait {
     return { change: { turn: next.name } };
   return {
     paused: `${obstacles.join(', and ')}, so restarting ${next.name} would cost the quorum. Cancel the update to roll back anyway`,
+  };
+}
+
+function awaitRollback({ id, abandoned = [] }: StoredRollout, member: SurveyedMember): Step | Wait {
+  const { name, report } = member;
+  const [phase, isBusy] = [statusOf(member, id)?.phase, isInstalling(member, id)];
+  // In the phase `checked`, the installer may be about to act on an earlier request.
+  const isBack = !isBusy && phase !== 'checked' && obstacleOf(member) === undefined;
+  const step = {
+    change: { turn: null, ...(isBusy && { abandoned: [...abandoned, name] }) },
+    outcome: { action: 'update.roll-back', target: name, ok: isBack && phase !== 'failed' },
+  };
+  if (isBack) return step;
+  const problem = report?.problem?.id === id ? report.problem.message : undefined;
+  const ms = isBusy && problem === undefined ? INSTALL_TIMEOUT_MS : RETURN_TIMEOUT_MS;
+  const paused = problem === undefined ? null : `${name} cannot roll back. ${problem}`;
+  return { paused, deadline: { subject: `${name} ${ms}`, ms, step } };
+}
+
+function endRollback({ id, version }: StoredRollout, members: Members): Step | Wait {
+  const stuck = members.find((it) => isInstalling(it, id) || statusOf(it, id)?.phase === 'failed');
+  const message = 'The installer has not finished the rollback; restart the machine';
+  const step = stuck
+    ? end(version, 'failed', failureOf(stuck, id) ?? { member: stuck.name, message, log: [] })
+    : end(version, 'rolled-back');
+  // After the end, members restart without a turn, so do not leave out one that has only missed a report.
+  const silent = members.find(({ report }) => report === undefined);
+  if (silent === undefined) return step;
+  return {
+    paused: obstacleOf(silent) ?? null,
+    deadline: { subject: '', ms: SILENCE_TIMEOUT_MS, step },
   };
 }
 

@@ -3,6 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { open, readFile, realpath, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
+import { reserveOf } from '../../database/engine/decide-space.js';
+import { readSpace } from '../../database/engine/space-guard.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import {
@@ -21,6 +23,8 @@ import { jsonFormat, StateFile } from '../../state/state-file.js';
 import { withScratchDirectory } from '../../state/wipe.js';
 import { receiveUpload } from '../import/receive-upload.js';
 import type { VerifiedUpdate } from './update-file.js';
+
+const MIB = 1024 ** 2;
 
 const requestFile = new StateFile({
   entry: STATE_LAYOUT.updateRequest,
@@ -84,21 +88,30 @@ export class LocalInstaller {
     return this.config && statusFile.read(this.config.installer_directory);
   }
 
-  request(request: InstallerRequest): Promise<void> {
-    return requestFile.write(this.deps.state.path, request);
+  async request(request: InstallerRequest): Promise<void> {
+    const { reserve } = await this.space();
+    await requestFile.write(this.deps.state.path, { ...request, reserve_bytes: reserve });
   }
 
   /**
    * Receives and verifies an update file. It replaces the stored one only if `accept` calls `store`.
    *
-   * @throws InvalidValueError if the file is refused; MicroclusterError `DISK_FULL`
+   * @param statedSize `NaN` if the sender has not stated it
+   * @throws InvalidValueError if the file is refused; MicroclusterError 507 if it does not fit
    */
-  receive(
+  async receive(
     bytes: AsyncIterable<Buffer>,
+    statedSize: number,
     accept: (update: VerifiedUpdate, store: () => Promise<void>) => Promise<void>,
   ): Promise<void> {
     const { args, state } = this.deps;
-    return withScratchDirectory(state.path, randomUUID(), async (directory) => {
+    if (statedSize > MAX_UPDATE_BYTES) throw updateTooLarge();
+    const { free, reserve } = await this.space();
+    if (statedSize > free - reserve) {
+      const reason = `The update file needs ${Math.ceil((statedSize + reserve - free) / MIB)} MiB more space in ${state.path}; free some space`;
+      throw new MicroclusterError('FAILED', { reason }, { status: 507 });
+    }
+    await withScratchDirectory(state.path, randomUUID(), async (directory) => {
       const file = path.join(directory, 'update');
       const space = { directory: state.path, minimumFreeBytes: args.minimumFreeBytes };
       const body = Readable.from(withinLimit(bytes));
@@ -114,6 +127,11 @@ export class LocalInstaller {
 
   discardFile(): Promise<void> {
     return rm(this.file, { force: true });
+  }
+
+  private async space(): Promise<{ free: number; reserve: number }> {
+    const disk = await readSpace(this.deps.state.path);
+    return { free: disk.free, reserve: reserveOf(disk, this.deps.args.minimumFreeBytes) };
   }
 
   private async verify(file: string): Promise<VerifiedUpdate> {

@@ -5,6 +5,7 @@ import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
+import { usingReserve } from '../../database/engine/guarded-engine.js';
 import type { StoredRollout } from '../../database/tables/update-table.js';
 import type { EventLogger } from '../../errors/log-events.js';
 import { isInvalidValueError } from '../../errors/invalid-value-error.js';
@@ -61,7 +62,7 @@ export class RolloutLeader {
     const decision = decideRollout(rollout, follower.lastKnown?.committed === rollout.id, members);
     if ('change' in decision) return decision;
     const { deadline } = decision;
-    const key = [rollout.id, rollout.state, rollout.turn, deadline?.subject].join(' ');
+    const key = JSON.stringify([rollout.id, rollout.state, rollout.turn, deadline?.subject]);
     if (this.waiting?.key !== key) this.waiting = { key, since: performance.now() };
     return deadline && performance.now() - this.waiting.since > deadline.ms
       ? deadline.step
@@ -105,7 +106,8 @@ export class RolloutLeader {
       await update.write({ ...record, rollout, ...(step.commits && { committed: rollout.id }) });
       return true;
     };
-    if (!(await coreTables.write(write, { idempotent: true, signal }))) return;
+    // The update's own files may have filled the disk, and only its end deletes them.
+    if (!(await usingReserve(() => coreTables.write(write, { idempotent: true, signal })))) return;
     this.waiting = undefined;
     follower.wake();
     const { version, state, turn } = rollout;

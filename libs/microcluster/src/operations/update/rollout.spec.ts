@@ -17,6 +17,7 @@ class Machine {
   isDead = false;
   isRestarting = false;
   isBroken = false;
+  isHung = false;
   installations = 0;
   request;
   status = { id, phase: 'checked', standalone: false, error: null, log: [] };
@@ -35,6 +36,8 @@ class Machine {
     const { phase } = this.status;
     const action = this.request?.action;
     const enter = (next, more = {}) => Object.assign(this.status, { phase: next, ...more });
+    if (this.isHung) return;
+    if (phase === 'installing' && !this.isRestarting && this.request.hold) return;
     if (phase === 'installing' || phase === 'rolling-back') {
       this.isRestarting = !this.isRestarting;
       if (this.isRestarting) return;
@@ -63,7 +66,7 @@ class Cluster {
     [this.leader] = this.machines;
     const times = { started_by: 'alice', started_at: '', ended_at: null, migration_seconds: 0 };
     const empty = { backup: null, canceled_by: null, failure: null, turn: null };
-    const rollout = { id, version: NEW, waiting, irreversible: waiting, ...times, ...empty };
+    const rollout = { id, version: NEW, waiting, irreversible: false, ...times, ...empty };
     this.record = { format: 1, rollout: { ...rollout, state: 'updating' } };
   }
 
@@ -124,6 +127,11 @@ class Cluster {
     if (!isActive(this.rollout) || this.record.committed === id) return;
     if (!hasMigrated(this.rollout, this.survey()))
       Object.assign(this.rollout, { state: 'rolling-back', canceled_by: 'alice' });
+  }
+
+  /** Lets the leader's wait reach its deadline. */
+  expire() {
+    Object.assign(this.rollout, this.decide().deadline.step.change);
   }
 
   settle(rounds = 200) {
@@ -201,7 +209,8 @@ it('postpones an automatic rollback that would cost the quorum, until an adminis
   while (cluster.rollout.turn !== 'n3') cluster.settle(1);
   n3.isDead = true;
   // The installation times out, and then the wait for the member's rollback.
-  for (const _ of [1, 2]) Object.assign(cluster.rollout, cluster.decide().deadline.step.change);
+  cluster.expire();
+  cluster.expire();
   cluster.settle();
   expect(cluster.decide().paused).toMatch(
     /n3 does not respond, so restarting n2 would cost the quorum/,
@@ -209,6 +218,9 @@ it('postpones an automatic rollback that would cost the quorum, until an adminis
   expect(n2.version).toBe(NEW);
   cluster.cancel();
   cluster.settle();
+  // The silent member may only have missed a report, and would then restart without a turn.
+  expect(cluster.rollout.state).toBe('rolling-back');
+  cluster.expire();
   expect([cluster.rollout.state, n2.version]).toEqual(['rolled-back', OLD]);
 });
 
@@ -225,4 +237,44 @@ it('keeps the release once the migrations of a waiting upgrade have run, despite
     NEW,
     NEW,
   ]);
+});
+
+it('keeps a member running if another one dies after it has got its turn', () => {
+  const cluster = new Cluster(3);
+  const [, n2, n3] = cluster.machines;
+  while (n2.status.phase !== 'installing') cluster.settle(1);
+  n3.isDead = true;
+  cluster.settle();
+  expect([n2.isUp, n2.version, cluster.decide()]).toEqual([
+    true,
+    OLD,
+    { paused: 'n3 does not respond' },
+  ]);
+  n3.isDead = false;
+  cluster.settle();
+  expect(cluster.rollout.state).toBe('completed');
+});
+
+it('gives up on an installer that hangs, and rolls the other members back', () => {
+  const cluster = new Cluster(3);
+  const [, n2, n3] = cluster.machines;
+  while (n3.status.phase !== 'observing') cluster.settle(1);
+  n2.isHung = true;
+  cluster.cancel();
+  cluster.settle();
+  cluster.expire();
+  cluster.settle();
+  expect(cluster.rollout).toMatchObject({ state: 'failed', failure: { member: 'n2' } });
+  expect(cluster.machines.map((it) => it.version)).toEqual([OLD, NEW, OLD]);
+});
+
+it('expects irreversible migrations only from the last member of a waiting upgrade', () => {
+  const cluster = new Cluster(3, true);
+  const requests = new Map();
+  while (isActive(cluster.rollout)) {
+    cluster.settle(1);
+    for (const { name, request } of cluster.machines)
+      if (request?.action === 'install') requests.set(name, request.irreversible);
+  }
+  expect(Object.fromEntries(requests)).toEqual({ n2: false, n3: false, n1: true });
 });

@@ -161,7 +161,7 @@ export class UpdateFollower {
         });
         // Throws the member's error.
         if (head.status !== 200) readEnvelope({ ...head, text: await text(body) }, source);
-        await installer.receive(body, (update, store) => {
+        await installer.receive(body, Number(head.headers['content-length']), (update, store) => {
           if (update.digest !== digest) throw new Error('it was replaced; upload it again');
           return store();
         });

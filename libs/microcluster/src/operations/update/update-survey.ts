@@ -54,16 +54,14 @@ export interface UpdateSurveyDeps {
   readonly health: Pick<Health, 'rollout'>;
   readonly checks: { hasReadinessCheck(name: string): boolean };
   readonly installer: LocalInstaller;
-  readonly follower: Pick<UpdateFollower, 'problem' | 'wake'>;
+  readonly follower: Pick<UpdateFollower, 'problem'>;
 }
 
 export class UpdateSurvey {
   constructor(private readonly deps: UpdateSurveyDeps) {}
 
-  /** Also makes this member read the record, so that every survey announces its changes. */
   async report(): Promise<UpdateReport> {
     const { args, daemon, health, checks, installer, follower } = this.deps;
-    follower.wake();
     const probe = await health.rollout();
     const own = probe.checks.filter(({ name }) => !checks.hasReadinessCheck(name));
     return {
@@ -78,11 +76,11 @@ export class UpdateSurvey {
     };
   }
 
-  /** All members, by name. Without a leader, none is known to be a voter. */
+  /** All members, by name. Without a leader, none is known to be a voter. It makes the others read the record. */
   async members(signal: AbortSignal): Promise<SurveyedMember[]> {
     const { identity, peers, runtime } = this.deps;
     const others = peers.others();
-    const timeoutMs = REPORT_TIMEOUT_MS + scaledMs(REPORT_TIMEOUT_MS, 100, others.length);
+    const timeoutMs = scaledMs(REPORT_TIMEOUT_MS, 100, others.length);
     const limited = anySignal(signal, timeLimit(timeoutMs));
     const opened = runtime.isOpen ? runtime.opened : undefined;
     const [own, answers, leader, nodes] = await Promise.all([

@@ -3,13 +3,14 @@ import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
+import { usingReserve } from '../../database/engine/guarded-engine.js';
 import type { UpdateRecord } from '../../database/tables/update-table.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CoreRequest } from '../../http/core-router/core-route.js';
 import { UNFINISHED_PHASES } from '../../protocol/installer.js';
 import type { SetupStatus } from '../../protocol/setup.js';
-import { MAX_UPDATE_BYTES, updateTooLarge, type UpdateStatus } from '../../protocol/updates.js';
+import type { UpdateStatus } from '../../protocol/updates.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { describePhase, describeUpdate, dryRunOf } from './describe-update.js';
@@ -43,11 +44,15 @@ export class Updates {
       const unsupported = `This member cannot install an update file, because ${installer.unsupported}`;
       return { unsupported, members: [], plan: null, rollout: null };
     }
-    const record = await follower.read(signal).catch((error: unknown) => {
-      if (follower.lastKnown === undefined) throw error;
-      return follower.lastKnown;
-    });
-    return describeUpdate(record, await survey.members(signal), args.backups.automatic);
+    follower.wake();
+    const [record, members] = await Promise.all([
+      follower.read(signal).catch((error: unknown) => {
+        if (follower.lastKnown === undefined) throw error;
+        return follower.lastKnown;
+      }),
+      survey.members(signal),
+    ]);
+    return describeUpdate(record, members, args.backups.automatic);
   }
 
   /** Replaces the plan. @returns the file's version @throws InvalidValueError if the file is refused */
@@ -110,7 +115,7 @@ export class Updates {
         failure: null,
         turn: null,
         waiting,
-        irreversible: waiting || dryRun.has_contracts,
+        irreversible: false,
         migration_seconds: dryRun.seconds * STARTUP_PER_DRY_RUN,
       };
       return [{ ...record, rollout }, upload.version];
@@ -182,25 +187,27 @@ export class Updates {
   private change(
     decide: (record: UpdateRecord) => [UpdateRecord | undefined, string],
   ): Promise<string> {
-    return this.deps.coreTables.write(async ({ update }) => {
-      const [record, result] = decide(await update.read());
-      if (record !== undefined) await update.write(record);
-      return result;
-    });
+    // The update's own files may have filled the disk, and a cancellation deletes them.
+    return usingReserve(() =>
+      this.deps.coreTables.write(async ({ update }) => {
+        const [record, result] = decide(await update.read());
+        if (record !== undefined) await update.write(record);
+        return result;
+      }),
+    );
   }
 
   private async receive(
     { bodyStream, headers, signal }: Upload,
-    accept: Parameters<LocalInstaller['receive']>[1],
+    accept: Parameters<LocalInstaller['receive']>[2],
   ): Promise<void> {
     this.deps.installer.requireConfig();
-    if (Number(headers['content-length']) > MAX_UPDATE_BYTES) throw updateTooLarge();
     if (this.isReceiving) throw conflict('Another update file is being uploaded; wait for it');
     this.isReceiving = true;
     try {
       // Do not destroy the request, which would also destroy the connection on which an error is sent.
       const bytes = (bodyStream ?? Readable.from([])).iterator({ destroyOnReturn: false });
-      await this.deps.installer.receive(bytes, accept);
+      await this.deps.installer.receive(bytes, Number(headers['content-length']), accept);
     } catch (cause) {
       // A canceled upload is not a bug in the daemon.
       if (!signal.aborted) throw cause;
