@@ -1,8 +1,11 @@
 /** Controls and observes the daemon's service. */
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { z } from 'zod';
 import { lastLines, run } from './programs.js';
 
+const EXIT_MESSAGE = /Main process exited, code=(\w+), status=(\d+)\/(\S+)/;
+const RETRY_MS = 10_000;
 const PROBE_LIMITS = { timeout: 15_000, maxBuffer: 256 * 1024 };
 /** Prints the status code, and then the body. */
 const PROBE_SCRIPT = `const [, socketPath, path] = process.argv;
@@ -63,7 +66,9 @@ export class Service {
   /** systemd counts only automatic restarts, so an operator's restart or a reboot is no exit. */
   async observe(): Promise<Observation> {
     const properties = '--property=ActiveState,InvocationID,NRestarts';
-    const output = await run('systemctl', ['show', properties, this.unit]);
+    const show = (): Promise<string> => run('systemctl', ['show', properties, this.unit]);
+    // The call can fail while systemd is being upgraded, which must not cause a rollback.
+    const output = await show().catch(() => setTimeout(RETRY_MS).then(show));
     const value = (key: string): string => new RegExp(`^${key}=(.*)`, 'm').exec(output)?.[1] ?? '';
     const [state, restarts] = [value('ActiveState'), Number(value('NRestarts'))];
     const exits = Math.max(0, restarts - (this.restarts ?? restarts));
@@ -99,9 +104,9 @@ export class Service {
   /** Reads the journal, because systemd forgets the exit status when it restarts the daemon. */
   async describeExit(): Promise<string> {
     const since = `--since=@${Math.floor(this.watchedSince / 1000)}`;
-    const lines = (await this.journal(since, '_PID=1', `UNIT=${this.unit}`)).join('\n');
-    const exits = [...lines.matchAll(/Main process exited, code=(\w+), status=(\d+)\/(\S+)/g)];
-    const [, code, status, signal] = exits.at(-1) ?? [];
+    // Without `--reverse`, journalctl prints the first lines since that time instead of the last.
+    const lines = await this.journal(since, '--reverse', '_PID=1', `UNIT=${this.unit}`);
+    const [, code, status, signal] = EXIT_MESSAGE.exec(lines.join('\n')) ?? [];
     if (code === undefined) return 'has exited';
     return code === 'exited' ? `has exited with status ${status}` : `was killed by SIG${signal}`;
   }
