@@ -72,14 +72,15 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       const reached = await eventually(phase, WAIT_MS, async () => {
         if (request !== undefined) await send(request);
         const current = await status();
-        if (request !== undefined) expect(current.id).toBe(request.id);
-        const isFinal = ENDED.has(current.phase) && request?.action !== 'roll-back';
-        if (!isFinal) expect(current.phase).toBe(phase);
+        expect(current.id).toBe(request?.id ?? current.id);
+        // Stop waiting at any ended phase, so that a wrong one fails at once.
+        expect([phase, ...ENDED]).toContain(current.phase);
         return current;
       });
       expect(reached.phase, JSON.stringify(reached)).toBe(phase);
       if (ENDED.has(phase) || phase === 'checked') await idle();
-      if (ENDED.has(phase)) expect(await output(`ls -A ${DIRECTORY}`)).toBe('status.json');
+      if (!ENDED.has(phase)) return reached;
+      expect(await output(`ls -A ${DIRECTORY}`)).toBe('status.json');
       return reached;
     }
 
@@ -336,8 +337,17 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       await eventually('dpkg', WAIT_MS, () => machine.run('test -e /var/tmp/paused'));
       await machine.powerOff();
       await machine.powerOn();
-      await reach('installed');
+      expect(await reach('installed')).toMatchObject({ version, error: null });
       await expectRunning(version);
+    });
+
+    it('continues when the installer is killed, and does not restart the new release', async () => {
+      const { install, finish } = await checked();
+      await reach('installed', install);
+      const before = await invocation();
+      await machine.run('systemctl kill --signal KILL notes-update');
+      await reach('finished', finish);
+      expect(await invocation()).toBe(before);
     });
 
     it('rolls back if dpkg fails', async () => {
