@@ -55,6 +55,7 @@ it('restarts supervised members one at a time, and only while the others keep th
   const again = await c3.tryControl('restore', backup, '--yes');
   expect(again.err).toMatch(/Restart these members.*: c3\n/);
   expect(await doctor(c3)).toContain('Restart the daemon on c3');
+  await expect.poll(() => events, POLL).toHaveLength(8);
 });
 
 it('restarts the only member after it has responded', async () => {

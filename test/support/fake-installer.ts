@@ -2,13 +2,13 @@
  * Plays the root installer for a daemon without systemd or dpkg: to install a release is to restart
  * `test/upgrades/application.mjs` with other variables. `test/package/update-*` has the tests with the real installer.
  */
-import { createHash, generateKeyPairSync, sign } from 'node:crypto';
+import { generateKeyPairSync } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { create } from 'tar';
 import { UNFINISHED_PHASES } from '@microcluster/nest/internal/updates';
+import { writeUpdateFile } from '../../libs/tools/src/update/write-update-file.js';
 import { tryUpdates } from '../upgrades/releases.js';
 import type { Daemon } from './daemon.js';
 import { eventually } from './eventually.js';
@@ -22,17 +22,10 @@ export type Releases = Record<string, Record<string, string>>;
 /** Writes a signed file below `folder`, and returns its path. */
 export async function updateFile(folder: string, version: string, notes = ''): Promise<string> {
   const cwd = await mkdtemp(join(folder, 'update-'));
-  const content = Buffer.alloc(300_000, version);
-  const sha256 = createHash('sha256').update(content).digest('hex');
-  const packages = [{ architecture: 'amd64', file: 'app.deb', size: content.length, sha256 }];
-  const manifest = Buffer.from(
-    JSON.stringify({ format: 1, name: 'app', version, notes, packages }),
-  );
-  const signatures = sign(null, manifest, privateKey).toString('base64');
-  const entries = { 'manifest.json': manifest, signatures, 'app.deb': content };
-  for (const [name, bytes] of Object.entries(entries)) await writeFile(join(cwd, name), bytes);
-  const file = join(cwd, `app_${version}.update`);
-  await create({ cwd, file, portable: true }, Object.keys(entries));
+  const [path, file] = [join(cwd, 'app.deb'), join(cwd, `app_${version}.update`)];
+  await writeFile(path, Buffer.alloc(300_000, version));
+  const packages = [{ architecture: 'amd64', path }];
+  await writeUpdateFile({ file, name: 'app', version, notes, packages, keys: [privateKey] });
   return file;
 }
 
