@@ -80,7 +80,9 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       expect(reached.phase, JSON.stringify(reached)).toBe(phase);
       if (ENDED.has(phase) || phase === 'checked') await idle();
       if (!ENDED.has(phase)) return reached;
-      expect(await output(`ls -A ${DIRECTORY}`)).toBe('status.json');
+      expect(await output(`ls -A ${DIRECTORY}`)).toBe(
+        phase === 'failed' ? 'packages\nstatus.json' : 'status.json',
+      );
       return reached;
     }
 
@@ -267,12 +269,18 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       const passed = await reach('checked', { ...(await upload()), dry_run: true });
       expect(passed.dry_run).toMatchObject({ waiting_reason: null, deleted: [] });
 
-      const launcher = `touch /var/tmp/escaped; echo "Error: $(id -un) $STATE_DIR $(ulimit -n)" >&2; exit 1`;
-      const failed = await reach('refused', { ...(await upload({ launcher })), dry_run: true });
+      const launcher = `touch /var/tmp/escaped; echo "Error: $(id -un) $STATE_DIR $(ulimit -n) $NEW $TMPDIR" >&2; exit 1`;
+      const change = `printf '[Service]\\nEnvironment=NEW=%%N\\n' > usr/lib/systemd/system/notes.service.d/new.conf`;
+      const failed = await reach('refused', {
+        ...(await upload({ launcher, change })),
+        dry_run: true,
+      });
       const limit = await output(
         "awk '/open files/ { print $4 }' /proc/$(systemctl show --value --property MainPID notes)/limits",
       );
-      expect(failed.error).toBe(`The dry run has failed: _notes /var/lib/notes ${limit}`);
+      expect(failed.error).toBe(
+        `The dry run has failed: _notes /var/lib/notes ${limit} notes /var/tmp`,
+      );
       expect(failed.log).toHaveLength(1);
       await machine.run('test ! -e /var/tmp/escaped; ! ls /run/systemd/system/notes*');
     });
@@ -316,7 +324,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
 
     it('keeps an edited environment file through an update, its rollback and the next update', async () => {
       const withLine = (line: string) => ({
-        change: `sed -i '1i # ${line}' .${ENVIRONMENT} usr/share/notes/update/conffiles${ENVIRONMENT}`,
+        change: `sed -i '1i # ${line}' .${ENVIRONMENT} usr/share/notes/update/pristine${ENVIRONMENT}`,
       });
       const edited = await output(`echo EDITED=1 >> ${ENVIRONMENT}; cat ${ENVIRONMENT}`);
       const { install, rollBack } = await checked(withLine('One'));
@@ -341,13 +349,60 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       await expectRunning(version);
     });
 
-    it('continues when the installer is killed, and does not restart the new release', async () => {
-      const { install, finish } = await checked();
-      await reach('installed', install);
+    it.each(['KILL', 'TERM'])(
+      'continues after SIG%s, and does not restart the new release',
+      async (signal) => {
+        const { install, finish } = await checked();
+        await reach('installed', install);
+        const before = await invocation();
+        // Send no further request, because a daemon that is down sends none.
+        await machine.run(`systemctl kill --signal STOP notes-update`);
+        await send(finish);
+        await machine.run(
+          `systemctl kill --signal ${signal} notes-update; systemctl kill --signal CONT notes-update || true`,
+        );
+        await reach('finished');
+        expect(await invocation()).toBe(before);
+      },
+    );
+
+    it('keeps the service running while the daemon asks for a hold', async () => {
+      const { version, install } = await checked();
       const before = await invocation();
-      await machine.run('systemctl kill --signal KILL notes-update');
-      await reach('finished', finish);
+      await send({ ...install, hold: true });
+      await eventually('the hold', WAIT_MS, async () =>
+        expect((await status()).activity).toMatch(/another member/),
+      );
       expect(await invocation()).toBe(before);
+      await reach('installed', install);
+      await expectRunning(version);
+    });
+
+    it("leaves the database's reserve free", async () => {
+      const { error } = await reach('refused', { ...(await upload()), reserve_bytes: 2 ** 50 });
+      expect(error).toMatch(/MiB in \/var\/lib\/notes and/);
+    });
+
+    it('rolls back to the shipped files, without what the daemon or the new release has added', async () => {
+      const seed = (root) =>
+        `mkdir -p ${root}/var/lib/seed; echo shipped > ${root}/var/lib/seed/file`;
+      await update({ change: `${seed('.')}; ${seed('usr/share/notes/update/pristine')}` });
+      await machine.run('echo changed > /var/lib/seed/file');
+      const { install, rollBack } = await checked({
+        change: "touch etc/notes/new.conf; sed -i '$a /etc/notes/new.conf' DEBIAN/conffiles",
+      });
+      await reach('installed', install);
+      await reach('rolled-back', rollBack);
+      expect(await output('test ! -e /etc/notes/new.conf; cat /var/lib/seed/file')).toBe('shipped');
+    });
+
+    it('reports a previous release that does not start either, and keeps its package', async () => {
+      const { previous, install } = await checked();
+      await machine.run(`echo MICROCLUSTER_ENGINE=none >> ${ENVIRONMENT}`);
+      const { error } = await reach('failed', install);
+      await machine.run(`sed -i '$d' ${ENVIRONMENT}; test -e ${DIRECTORY}/packages/previous.deb`);
+      expect(error).toMatch(`Version ${previous} was installed again, but does not start`);
+      await expectRunning(previous);
     });
 
     it('rolls back if dpkg fails', async () => {
@@ -401,7 +456,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       const launcher = 'touch "$STATE_DIR/migrated"; exec $daemon';
       const { version, install, rollBack } = await checked({ launcher });
       await reach('installed', { ...install, irreversible: true });
-      expect((await reach('failed', rollBack)).error).toMatch(/because the migrations have run/);
+      expect((await reach('failed', rollBack)).error).toMatch(/The migrations may have run/);
       await expectRunning(version);
     });
 

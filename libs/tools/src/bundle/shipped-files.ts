@@ -8,7 +8,8 @@ import { FILE_LIST } from './output-folder.js';
 import { isStateDirectory, secretIn } from './private-files.js';
 
 /** What the compiler writes for other tools, and the output of `microcluster deb`. Source maps may contain the source. */
-const BUILD_PRODUCT = /\.(?:[cm]?js\.map|d\.[cm]?ts(?:\.map)?|tsbuildinfo|deb|update)$/;
+const BUILD_PRODUCT =
+  /\.(?:[cm]?js\.map|d\.[cm]?ts(?:\.map)?|tsbuildinfo|deb)$|_\d[\w.+~]*\.update$/;
 /** The secrets, credentials and backups that a generated project keeps out of Git. */
 const PRIVATE_NAME =
   /^(?:secret|s3-credentials|backup-key.*\.txt)$|\.(?:env|key|token|mcb|mcb\.age)$/;

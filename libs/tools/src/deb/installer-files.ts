@@ -14,6 +14,7 @@ import {
   INSTALLER_COPY,
   INSTALLER_FILES,
   installerDirectory,
+  isChangeable,
   PRISTINE_FOLDER,
   updateFolder,
 } from '../installer/paths.js';
@@ -49,10 +50,10 @@ export async function writeInstaller(
   }
 }
 
-/** Call this when `/etc` is complete. The installer rebuilds the package from these copies, because the operator edits the originals. */
-export async function writePristineConffiles(root: FileTree, name: string): Promise<void> {
+/** Call this when all other files are written. The installer rebuilds the package from these copies. */
+export async function writePristineFiles(root: FileTree, name: string): Promise<void> {
   const copies = await root.folder(join(updateFolder(name), PRISTINE_FOLDER).slice(1));
-  for (const file of await root.files('etc')) {
+  for (const file of (await root.files()).filter((it) => isChangeable(`/${it}`))) {
     const path = join(root.root, file);
     const status = await lstat(path);
     if (status.isFile()) await copies.write(file, await readFile(path), status.mode & 0o777);
@@ -75,6 +76,7 @@ Type=exec
 # An unfinished update continues from a copy of the installer that has begun it.
 ExecStart=/bin/sh -c 'from=${directory}/${INSTALLER_COPY}; [ -d $$from ] || from=${updateFolder(name)}; exec $$from/${node} $$from/${code}'
 Restart=on-failure
+RestartForceExitStatus=SIGHUP SIGINT SIGTERM
 RestartSec=5s
 # The installer must end before dpkg does, or it would take a shutdown for a failed installation.
 KillMode=mixed

@@ -17,7 +17,7 @@ import {
 } from './documents.js';
 import { libraryDependencies } from './dpkg.js';
 import { dryRunScript } from './dry-run-script.js';
-import { writeInstaller, writePristineConffiles } from './installer-files.js';
+import { writeInstaller, writePristineFiles } from './installer-files.js';
 import { maintainerScripts } from './maintainer-scripts.js';
 import type { Metadata } from './metadata.js';
 import {
@@ -74,7 +74,7 @@ export async function writePackage(
     folder: settings.system,
     name,
   });
-  if (hasInstaller) await writePristineConffiles(root, name);
+  if (hasInstaller) await writePristineFiles(root, name);
 
   const { conffiles, md5sums, installedKiB } = await inventory(root);
   const control = await root.folder('DEBIAN');

@@ -1,6 +1,6 @@
 /** Runs the new release's migrations on a copy of the data, in a temporary unit with the settings of the service. */
-import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { existsSync, globSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import {
@@ -37,7 +37,9 @@ Description=Dry run of an update of ${name}
 CollectMode=inactive-or-failed
 
 [Service]
-${serviceSettings(await run('systemctl', ['cat', `${name}.service`]))}
+# /tmp can be in memory.
+Environment=TMPDIR=/var/tmp
+${await settingsOf(name, root)}
 
 ${NO_COMMANDS}
 ExecStart=/usr/bin/env MICROCLUSTER_TRY_UPDATES=1 ${DRY_RUN_JSON_VARIABLE}=1 ${root}/usr/bin/${name}
@@ -88,6 +90,19 @@ export async function removeDryRunUnit(name: string): Promise<void> {
   if (!existsSync(unitFileOf(name))) return;
   await run('systemctl', ['stop', unitOf(name)]);
   await rm(unitFileOf(name));
+}
+
+/** The settings of the installed service, after the variables that the new release's drop-ins may have added. */
+async function settingsOf(name: string, root: string): Promise<string> {
+  const unit = `${name}.service`;
+  const dropIns = globSync(`${root}/usr/lib/systemd/system/${unit}.d/*.conf`);
+  const texts = await Promise.all(dropIns.toSorted().map((file) => readFile(file, 'utf8')));
+  const variables = texts.join('\n').match(/^[ \t]*Environment\s*=(.*\\\n)*.*/gm) ?? [];
+  // systemd would expand these specifiers to the name of the dry run's unit.
+  const names: Partial<Record<string, string>> = { '%n': unit, '%N': name, '%p': name };
+  return [...variables, serviceSettings(await run('systemctl', ['cat', unit]))]
+    .join('\n')
+    .replaceAll(/%./g, (specifier) => names[specifier] ?? specifier);
 }
 
 /** The sections `[Service]` of a unit and its drop-ins, without the settings that belong to the running daemon alone. */

@@ -88,7 +88,12 @@ export class Installer {
       if (this.state.step === 'prepare') return this.end('rolled-back', failureOf(error));
       // Never replace the operator's choice, even if it does not start.
       const irreversible = this.state.irreversible && !(error instanceof InstalledByHand);
-      await this.save({ phase: 'rolling-back', activity: null, irreversible, ...failureOf(error) });
+      const change = { phase: 'rolling-back', activity: null, irreversible } as const;
+      await this.save({ ...change, ...failureOf(error) }).catch(async (cause: unknown) => {
+        // The disk may stay full for a long time, and dpkg may have stopped the service.
+        await this.deps.service.start();
+        throw cause;
+      });
     }
     await (this.state.phase === 'rolling-back' ? this.rollBack() : this.end('finished'));
   }
@@ -150,7 +155,9 @@ export class Installer {
     const { daemon, workspace } = this.deps;
     const copy = join(workspace.packages, 'update.tar');
     await mkdir(workspace.packages, { mode: 0o700 });
-    await daemon.copyUpdate(copy, (bytes) => requireRoom({ [workspace.directory]: 2 * bytes }));
+    await daemon.copyUpdate(copy, async (bytes) =>
+      requireRoom({ ...(await this.reserve()), [workspace.directory]: 2 * bytes }),
+    );
     const config = updateConfigSchema.parse(JSON.parse(await readFile(this.configFile, 'utf8')));
     await using file = await open(copy);
     await rm(copy);
@@ -179,6 +186,7 @@ export class Installer {
       );
     }
     await requireRoom({
+      ...(await this.reserve()),
       // Repacking needs the files, dpkg-deb's temporary archive, and the package. The dry run needs the new files.
       [workspace.directory]: Math.max(3 * old.installedBytes, next.installedBytes),
       '/usr': next.installedBytes,
@@ -190,13 +198,19 @@ export class Installer {
     });
   }
 
+  /** The space that the daemon keeps free for its database, as an entry for {@link requireRoom}. */
+  private async reserve(): Promise<Record<string, number>> {
+    const bytes = (await this.deps.daemon.request())?.reserve_bytes;
+    return bytes ? { [this.deps.config.state_directory]: bytes } : {};
+  }
+
   private async install(): Promise<void> {
     const { config, seconds, workspace } = this.deps;
     const { version, previous, step } = this.state;
     if (step === 'prepare') {
       await this.save({ activity: `Keeping a copy of version ${previous}` });
       await this.requireInstallable();
-      await repack(config.name, workspace.previous);
+      await repack(config.name, workspace.previous, workspace.next);
       await workspace.copyInstaller(config.name);
     }
     await this.save({ step: 'install', activity: `Installing version ${version}` });
@@ -255,13 +269,17 @@ export class Installer {
         await service.start();
         const mayHaveMigrated = irreversible && step === 'start';
         const exits = await this.keepsExiting(mayHaveMigrated ? SCHEMA_ACCEPTED_MS : 0);
-        if (!(exits && mayHaveMigrated)) return await this.end('rolled-back');
+        if (!exits) return await this.end('rolled-back');
+        if (!mayHaveMigrated) {
+          const text = `Version ${previous} was installed again, but does not start`;
+          return await fail(text, await service.log());
+        }
       }
       await this.save({ step: 'reinstall', activity: `Installing version ${version} again` });
       await this.ensureInstalled(version, workspace.next, ROLLBACK_LOCK_SECONDS);
       await service.start();
       await fail(
-        `Version ${previous} no longer starts, because the migrations have run, so version ${version} was installed again. Install a corrected release, or restore the backup`,
+        `Version ${previous} does not start either. The migrations may have run, so version ${version} was installed again`,
         log,
       );
     } catch (cause) {
@@ -269,7 +287,8 @@ export class Installer {
       if (cause instanceof InstalledByHand) return this.end('failed', failure);
       // dpkg may have stopped the service before it failed.
       await service.start().catch(() => {});
-      await fail(`The rollback has failed: ${failure.error}`, [...log, ...failure.log]);
+      const text = `The rollback has failed: ${failure.error}. The previous package is ${workspace.previous}`;
+      await fail(text, [...log, ...failure.log]);
     }
   }
 
@@ -288,19 +307,30 @@ export class Installer {
     return exits >= MAX_EXITS;
   }
 
-  /** Leaves the service stopped if dpkg has run. It never replaces a version that is not part of this update. */
+  /** Does not start the service. It never replaces a version that is not part of this update. */
   private ensureInstalled(version: string | null, file: string, seconds: number): Promise<void> {
     const { config, service } = this.deps;
     return this.retryWhileLocked(seconds, async () => {
+      if (this.state.phase === 'installing') await this.waitWhileHeld();
       const installed = await installedPackage(config.name);
       if (installed.version === version && installed.isComplete) return true;
       if (![this.state.previous, this.state.version].includes(installed.version))
         throw new InstalledByHand(installed.version);
       if (!(await tryInstall(file))) return false;
       // dpkg skips `prerm` after an interrupted installation, and a socket unit can start the service at any time.
-      await service.stop();
+      await service.restartIfRunning();
       return true;
     });
+  }
+
+  /** The wait ends with a cancellation, or when the other member returns, or when there is no daemon to keep running. */
+  private async waitWhileHeld(): Promise<void> {
+    const { daemon, service } = this.deps;
+    while ((await daemon.request())?.hold === true && (await service.observe()).isActive) {
+      await this.save({ activity: 'Waiting for another member to respond' });
+      await setTimeout(POLL_MS);
+    }
+    await this.throwIfCanceled();
   }
 
   /** @param attempt returns false if another program holds dpkg's lock */
@@ -331,7 +361,7 @@ export class Installer {
 
   private async end(phase: InstallerPhase, change: Partial<State> = {}): Promise<void> {
     // If no rollback needs the files, delete them first, because the disk may be too full for the status.
-    if (this.state.phase === 'checking') await this.clear();
+    if (this.state.step === 'prepare') await this.clear();
     const ended = [...new Set([...this.state.ended, this.state.id])].slice(-MAX_ENDED_IDS);
     await this.save({ phase, activity: null, ended, ...change });
     await this.clear();

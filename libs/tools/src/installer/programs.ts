@@ -26,7 +26,7 @@ export function lastLines(output: string): string[] {
 export async function run(
   program: string,
   args: readonly string[],
-  { env, ...options }: Pick<ExecFileOptions, 'env' | 'timeout' | 'maxBuffer' | 'uid' | 'gid'> = {},
+  { env, ...options }: Pick<ExecFileOptions, 'env' | 'timeout' | 'maxBuffer'> = {},
 ): Promise<string> {
   const running = promisify(execFile)(program, args, {
     env: { ...process.env, LC_ALL: 'C', ...env },

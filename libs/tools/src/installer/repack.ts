@@ -2,7 +2,7 @@
 import type { Stats } from 'node:fs';
 import { copyFile, link, lstat, mkdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { PRISTINE_FOLDER, updateFolder } from './paths.js';
+import { isChangeable, PRISTINE_FOLDER, updateFolder } from './paths.js';
 import { flush, run } from './programs.js';
 
 /** The fields that dpkg adds to those of the package, with their continuation lines. */
@@ -10,7 +10,8 @@ const STATUS_FIELDS = /^(Status|Conffiles|Config-Version|Triggers-\w+):.*\n( .*\
 /** A path, and on the next line the place to which it is diverted, if any. */
 const LISTED_FILE = /^(\/.*)(?:\n(?:locally diverted|diverted by \S+) to: (.*))?/gm;
 
-export async function repack(name: string, target: string): Promise<void> {
+/** @param next the package that will replace it */
+export async function repack(name: string, target: string, next: string): Promise<void> {
   const root = `${target}.files`;
   const query = (...args: string[]): Promise<string> => run('dpkg-query', args);
   await rm(root, { recursive: true, force: true });
@@ -20,21 +21,25 @@ export async function repack(name: string, target: string): Promise<void> {
   const parents = new Set(listed.map(([, path = '']) => dirname(path)));
   let conffiles = '';
   for (const [, path = '', installed = path] of listed) {
-    // dpkg would take an edited conffile for the shipped one, and the next upgrade would overwrite it.
+    // dpkg would take an edited conffile for the shipped one, and root must not install what the daemon has written.
     const pristine = join(updateFolder(name), PRISTINE_FOLDER, path);
-    const isConffile = (await lstatIfExists(pristine))?.isFile() ?? false;
-    const [source, copy] = [isConffile ? pristine : installed, join(root, path)];
+    const hasPristine = (await lstatIfExists(pristine))?.isFile() ?? false;
+    const [source, copy] = [hasPristine ? pristine : installed, join(root, path)];
     const status = await lstatIfExists(source);
     // dpkg's `path-exclude` can drop a file, and an operator can replace a folder with a link.
     if (status === undefined) continue;
     const isFolder = status.isDirectory() || parents.has(path);
     await mkdir(isFolder ? copy : dirname(copy), { recursive: true });
     if (isFolder) continue;
-    if (status.isSymbolicLink()) await symlink(await readlink(source), copy);
-    // Any other file in /etc is an obsolete conffile of an earlier release.
-    else if (isConffile || !path.startsWith('/etc/')) await linkOrCopy(source, copy);
-    if (isConffile) conffiles += `${path}\n`;
+    if (status.isSymbolicLink()) {
+      if (status.uid === 0) await symlink(await readlink(source), copy);
+    } else if (hasPristine || !isChangeable(path)) await linkOrCopy(source, copy);
+    if (hasPristine && path.startsWith('/etc/')) conffiles += `${path}\n`;
   }
+  // dpkg would keep the conffiles that only the next release has, although they may be why it fails.
+  const known = new Set(listed.map(([, path]) => path));
+  for (const path of (await run('dpkg-deb', ['--info', next, 'conffiles'])).match(/^\/.*/gm) ?? [])
+    if (!known.has(path)) conffiles += `remove-on-upgrade ${path}\n`;
 
   const control = (await query('--status', name)).replaceAll(STATUS_FIELDS, '');
   await writeFile(join(root, 'DEBIAN/control'), control);

@@ -7,8 +7,11 @@ import { lastLines, run } from './programs.js';
 const EXIT_MESSAGE = /Main process exited, code=(\w+), status=(\d+)\/(\S+)/;
 const RETRY_MS = 10_000;
 const PROBE_LIMITS = { timeout: 15_000, maxBuffer: 256 * 1024 };
-/** Prints the status code, and then the body. */
-const PROBE_SCRIPT = `const [, socketPath, path] = process.argv;
+/** Prints the status code, and then the body. It changes its own user, after which that user cannot debug it. */
+const PROBE_SCRIPT = `const [, uid, gid, socketPath, path] = process.argv;
+process.setgroups([]);
+process.setgid(Number(gid));
+process.setuid(Number(uid));
 http.get({ socketPath, path }, (response) => {
   console.log(response.statusCode);
   response.pipe(process.stdout);
@@ -52,8 +55,9 @@ export class Service {
     return new Service(name, { uid, gid });
   }
 
-  async stop(): Promise<void> {
-    await run('systemctl', ['stop', this.unit]);
+  /** Unlike a stop and a start, it keeps the units that require the service running. */
+  async restartIfRunning(): Promise<void> {
+    await run('systemctl', ['try-restart', '--no-block', this.unit]);
   }
 
   /** Does not wait, so that the installer's deadline applies. It has no effect on a running service. */
@@ -83,10 +87,11 @@ export class Service {
    * @returns nothing if the probe passes
    */
   async failedChecks(node: string, stateDirectory: string, probe: string): Promise<FailedCheck[]> {
-    const args = ['--eval', PROBE_SCRIPT, join(stateDirectory, 'control.socket')];
+    const { uid, gid } = this.account;
+    const target = [uid, gid, join(stateDirectory, 'control.socket'), `/core/1.0/${probe}`];
     try {
-      const options = { ...PROBE_LIMITS, ...this.account };
-      const output = await run(node, [...args, `/core/1.0/${probe}`], options);
+      const args = ['--disable-sigusr1', '--eval', PROBE_SCRIPT, ...target.map(String)];
+      const output = await run(node, args, PROBE_LIMITS);
       if (output.startsWith('200\n')) return [];
       const { checks } = reportSchema.parse(JSON.parse(output.slice(4))).metadata;
       const failed = checks.filter(({ status }) => status !== 'ok');

@@ -97,11 +97,12 @@ export class Workspace {
     await flush(this.directory);
   }
 
-  /** Deletes everything but the status. */
+  /** Deletes everything but the status. After a failure, it keeps the packages too, which may be the only copies. */
   async clear(): Promise<void> {
     await this.removeInstaller();
     for (const entry of await readdir(this.directory)) {
       if (entry === INSTALLER_STATUS_FILE || entry === 'lost+found') continue;
+      if (this.state.phase === 'failed' && join(this.directory, entry) === this.packages) continue;
       await rm(join(this.directory, entry), { recursive: true, force: true });
     }
   }
