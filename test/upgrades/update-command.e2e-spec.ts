@@ -56,9 +56,11 @@ const status = async () => JSON.parse(await c1.control('update', 'status', '-f',
 /** Runs the command from a copy of the program, and deletes the copy once an installation is held, as dpkg would. */
 async function startAndHold(...argv: string[]) {
   const folder = join(cluster.directory, 'release');
-  await cp(join(REPOSITORY, 'dist/microctl'), folder, { recursive: true });
+  for (const name of ['dist/microctl', 'package.json'])
+    await cp(join(REPOSITORY, name), join(folder, name), { recursive: true });
   for (const installer of installers) installer.holds = true;
-  const child = spawn(process.execPath, [join(folder, 'main.js'), ...argv]);
+  onTestFinished(release);
+  const child = spawn(process.execPath, [join(folder, 'dist/microctl/main.js'), ...argv]);
   onTestFinished(() => void child.kill('SIGKILL'));
   const result = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]).then(
     ([out, err, [code]]) => ({ out, err, code }),
@@ -133,7 +135,6 @@ it('follows the update through the restart of its member, without its own files'
   const { result } = await startAndHold(...local, 'update', file, '--yes');
   release();
   const { code, out, err } = await result;
-  console.log(out, err);
   expect(code, err).toBe(0);
   expect(out).toMatch(/The cluster runs 1.1.0.\n$/);
   expect(err.match(/^Update to 1.1.0: Updating the members$/gm)).toHaveLength(1);
@@ -147,7 +148,6 @@ it('follows a waiting upgrade with --url', async () => {
     await updateFile(cluster.directory, '2.0.0'),
     '-y',
   );
-  console.log(out, err, await c1.control('update', 'status'));
   expect(code, err).toBe(0);
   expect(out).toMatch(/There is an outage[^]*The cluster runs 2.0.0/);
 });
