@@ -89,8 +89,10 @@ async function archiveOf(
 ): Promise<{ files: Record<string, string>; missing: string[] }> {
   const folder = await mkdtemp(join(cluster.directory, 'archive-'));
   const file = join(folder, 'support.tar.gz');
-  if (Buffer.isBuffer(source)) await writeFile(file, source, { mode: 0o600 });
-  else expect(await source.control('support', file)).toBe(`${file}\n`);
+  const printed = Buffer.isBuffer(source)
+    ? await writeFile(file, source, { mode: 0o600 })
+    : await source.control('support', file);
+  expect(printed).toBe(Buffer.isBuffer(source) ? undefined : `${file}\n`);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   expect(await readdir(folder)).toEqual(['support.tar.gz']);
   await promisify(execFile)('tar', ['-xzf', file, '-C', folder]);

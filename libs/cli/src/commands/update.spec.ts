@@ -9,8 +9,16 @@ import { recordingTerminal } from '../terminal.fixture.js';
 const EMPTY = { unsupported: null, members: [], plan: null, rollout: null };
 const PLAN = { id: 'a', version: '2.0', notes: '', state: 'ready', problems: [], effects: null };
 const ROLLOUT = {
-  ...{ id: 'a', version: '2.0', state: 'completed', started_by: 'root', started_at: '' },
-  ...{ ended_at: '', backup: null, paused: null, canceled_by: null, failure: null },
+  id: 'a',
+  version: '2.0',
+  state: 'completed',
+  started_by: 'root',
+  started_at: '',
+  ended_at: '',
+  backup: null,
+  paused: null,
+  canceled_by: null,
+  failure: null,
   can_cancel: false,
 };
 const idle = { metadata: EMPTY };
