@@ -32,7 +32,8 @@ export const section = async (heading: string) =>
       .replaceAll('sudo ', '')
       .replace('_amd64', '_*'),
   );
-const [build] = await section('## Build');
+export const SIGNING_KEY = 'dns-signing.key';
+const [generateKey, build] = (await section('## Build')).map((block) => block.replace('~/', ''));
 const [withSetupPage] = await section('## Install');
 const [secret, environment, installation, addFirstUser] = await section(
   '## Form the cluster without a browser',
@@ -57,13 +58,15 @@ export async function runIn(project: Sandbox, script: string): Promise<string> {
 export async function buildPackage(project: Sandbox, clone = REPOSITORY): Promise<void> {
   // An earlier release cannot build a package if another GCC's libraries come first on the loader's path.
   const libraries = `export LD_LIBRARY_PATH=/usr/lib/${os.machine()}-linux-gnu`;
+  const unsigned = build.replace('npm test', '').replace(/npm run deb.*/, DEB);
+  const signed = `${generateKey.trim()} | grep 'npm pkg set' | sh
+    ${build.replace('npm test', '').replace('npm run deb --', DEB)}`;
   await runIn(
     project,
     `tar -cC '${clone}/examples/dns' --exclude-ignore .gitignore . | tar -x
     npm run --prefix '${clone}' pack -- "$PWD/packages"
     npm install --prefer-offline --no-package-lock ./packages/*.tgz
-    ${clone === REPOSITORY ? '' : libraries}
-    ${build.replace('npm test', '').replace('npm run deb', DEB)}
+    ${clone === REPOSITORY ? signed : `${libraries}\n${unsigned}`}
     ${secret}
     tar -cf keepalived.tar -C '${unpacked(keepalived)}' .
     tar -cf dnsmasq.tar -C '${unpacked(dnsmasq)}' .`,
@@ -90,10 +93,11 @@ export function install(machine: ThrowawayRoot, version: string, variables = '')
 }
 
 /** Installs only the package, in a terminal, with the logging that apt has by default. */
-export function installForSetup(machine: ThrowawayRoot): Promise<string> {
+export function installForSetup(machine: ThrowawayRoot, version?: string): Promise<string> {
+  const command = version ? withSetupPage.replace(/dns_[\d.]+_/, `dns_${version}_`) : withSetupPage;
   return machine.run(`${PREPARE}
     sed -i 's/Use-Pty "0"/Use-Pty "1"/' /etc/apt/apt.conf
-    script --quiet --return --command '${withSetupPage.trim()}' /dev/null`);
+    script --quiet --return --command '${command.trim()}' /dev/null`);
 }
 
 /** Runs Chromium on a host. @param rules for its resolver, which knows no other name */

@@ -38,7 +38,7 @@ const WAIT_MS = 120_000;
 const PROTECTED = Object.entries(EXPECTED_SCOPES)
   .flatMap(([scope, routes]) => (scope === 'public' ? [] : routes))
   .filter((route) => !route.includes('volumes'));
-const WITH_CODE = ['status', 'bootstrap', 'administrator', 'join', 'cancel'];
+const WITH_CODE = ['status', 'bootstrap', 'administrator', 'join', 'cancel', 'update'];
 
 interface Machine {
   readonly host: Host;
