@@ -82,10 +82,10 @@ describe('--since', () => {
   });
 
   it.each([
-    ['examples/dns/src/app.module.ts', ['appliance']],
+    ['examples/dns/src/app.module.ts', ['appliance', 'updates']],
     ['examples/notes/test/notes.spec.ts', ['projects']],
     ['test/hooks/application.mjs', ['membership']],
-    ['test/package/dns-machines.ts', ['appliance']],
+    ['test/package/dns-machines.ts', ['appliance', 'updates']],
     ['libs/dqlite/src/DESIGN.md', ['guides']],
     ['test/hooks/deleted.e2e-spec.ts', []],
     ['test/faults/checkers/bank.ts', ['harness', 'database']],

@@ -20,7 +20,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    # A change to the dependencies affects every group, which takes about four hours.
+    # A change to the dependencies affects every group, which takes about five hours.
     timeout-minutes: 330
     # The setup and the tests download the engine's source and their tools from Debian 12's archive.
     container: &container
@@ -83,7 +83,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        shard: [base, storage, cluster, features, deployment, installation]
+        shard: [base, storage, cluster, features, deployment, updates, installation]
     runs-on: ubuntu-24.04
     # A shard takes less than an hour, but longer with all failpoints.
     timeout-minutes: 150

@@ -288,6 +288,21 @@ export const GROUPS = {
       'systemd',
     ],
   },
+  updates: {
+    about: 'Signed updates under systemd: the installer, and rollouts of the DNS example',
+    minutes: 40,
+    files: ['test/package/update-'],
+    covers: [
+      'examples/dns/',
+      'libs/console/ui/pages/updates/',
+      'libs/tools/src/deb/',
+      'libs/tools/src/installer/',
+      'libs/tools/src/update/',
+      /^test\/package\/(?:dns-browser|dns-machines|throwaway-root)\.ts$/,
+      ...nest('operations/update/', 'protocol/installer.'),
+    ],
+    tools: ['bind9-dnsutils', 'chromium', 'dnsmasq-base', 'keepalived', 'lintian', 'systemd'],
+  },
   projects: {
     about:
       'Generated projects, the tutorial, the development cluster, bundles and the notes example',
@@ -367,5 +382,6 @@ export const SHARDS = {
   cluster: ['membership', 'upgrades', 'operations'],
   features: ['http', 'services', 'console', 'guides', 'site'],
   deployment: ['appliance'],
+  updates: ['updates'],
   installation: ['projects', 'installers', 'scripts', 'node'],
 };
