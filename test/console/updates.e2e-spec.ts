@@ -196,7 +196,7 @@ it('hides the page without a signing key, and still offers the support archive',
   await visit(page, 'Overview');
   await expect(button(page, 'Download support archive')).not.toBeVisible();
   await page.goto(`${machine.url}#/updates`);
-  await expect(page.getByRole('main')).toShow('Updates needs the scope update.');
+  await expect(page.getByRole('main')).toShow('Updates needs the scope daemon:update.');
 });
 
 it('updates a new machine on its setup page, so that it can join', async ({ page }) => {

@@ -78,7 +78,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'POST /core/control/restore',
     'POST /core/control/restore-preview',
   ],
-  update: [
+  'daemon:update': [
     'GET /core/1.0/update',
     'POST /core/1.0/update/file',
     'POST /core/1.0/update/start',

@@ -39,7 +39,10 @@ beforeAll(async () => {
   await form(cluster.members);
   file = await updateFile(cluster.directory, '1.1.0', 'Faster\n\u001B[2JSafer');
   const token = join(cluster.directory, 'token');
-  await writeFile(token, await c1.control('api-tokens', 'create', 'ci', '--scopes', 'update'));
+  await writeFile(
+    token,
+    await c1.control('api-tokens', 'create', 'ci', '--scopes', 'daemon:update'),
+  );
   const ca = join(c1.stateDir, 'management.crt');
   local = ['--state-dir', c1.stateDir];
   remote = ['--url', `https://${address}`, '--api-token-file', token, '--ca-file', ca];

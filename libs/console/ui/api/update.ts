@@ -6,6 +6,8 @@ import { Resource } from './resource.js';
 
 export const UPDATE_PATH = 'core/1.0/update';
 const POLL_MS = 1_500;
+/** The serving member waits several seconds for each member that does not respond. */
+const TIMEOUT_MS = 30_000;
 /** How long the shell's checks may still report the last restart after a rollout has ended. */
 const SETTLE_MS = 10_000;
 
@@ -28,7 +30,7 @@ export async function changeUpdate(action: 'start' | 'cancel', id: string): Prom
 }
 
 async function loadUpdate(signal: AbortSignal): Promise<UpdateStatus> {
-  const status = await request<UpdateStatus>('GET', UPDATE_PATH, { signal });
+  const status = await request<UpdateStatus>('GET', UPDATE_PATH, { signal, timeoutMs: TIMEOUT_MS });
   const [previous, completed] = [update.data, completedId(status)];
   if (isRunning(previous?.rollout) && !isRunning(status.rollout)) endSeenAt = Date.now();
   // Load the new release's console only now. A reload during a restart would end on the browser's error page.

@@ -54,7 +54,7 @@ export const CLUSTER_PAGE_SCOPES = {
   Events: ['status', 'audit'],
   Access: HAS_USERS ? ['credentials', 'credentials:users'] : ['credentials'],
   Certificates: ['certificates'],
-  Updates: ['update'],
+  Updates: ['daemon:update'],
 };
 
 export function useNavigation(): Navigation {

@@ -39,7 +39,6 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
     description: 'Change the schedule, the key and the S3 destination of backups',
   },
   restore: { description: "Replace the cluster's data with a backup" },
-  update: { description: 'Upload, start and cancel updates, and read their progress' },
   members: {
     description:
       'Issue and read join tokens, remove members, repair trust, and set the virtual address',
@@ -51,6 +50,7 @@ export const BUILT_IN_SCOPES: Readonly<Record<string, ScopeDeclaration>> = {
   'credentials:users': { description: 'Add, change and remove the built-in users' },
   audit: { description: 'Read the audit log' },
   daemon: { description: 'Stop and configure the daemon, and collect support data' },
+  'daemon:update': { description: 'Upload, start and cancel updates, and read their progress' },
   commands: { description: 'Run the library commands that declare no scope of their own' },
 };
 

@@ -31,7 +31,7 @@ import {
 
 const BINARY = 'application/octet-stream';
 const FOR_ADMINISTRATORS = {
-  scope: 'update',
+  scope: 'daemon:update',
   listeners: [UNIX_LISTENER],
   allowedWhileWaiting: true,
 };
