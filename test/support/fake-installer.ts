@@ -112,7 +112,7 @@ export class FakeInstaller implements AsyncDisposable {
     const empty = { version: null, activity: null, error: null, log: [], dry_run: null };
     await this.record({ id, phase: 'checking', standalone: action === 'standalone', ...empty });
     const archive = await readFile(join(this.daemon.stateDir, 'update.tar'), 'latin1');
-    const version = /"version":"(.*?)"/.exec(archive)[1];
+    const version = /"version": "(.*?)"/.exec(archive)[1];
     let [error, dry_run] = [this.failsToCheck, null];
     if (isDryRun && error === undefined) {
       const {
