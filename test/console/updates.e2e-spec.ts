@@ -233,6 +233,11 @@ it('updates a new machine on its setup page, so that it can join', async ({ page
   [installer.failsToStart, installer.holds] = [undefined, true];
   await upload(page, file, 'Install');
   await expect(page.getByRole('status')).toShow('stays up');
+  const code = await machine.link();
+  const early = await page.request.post(new URL('/core/1.0/setup/join', code).href, {
+    data: { code, name: 'c2', address: machine.daemon.address, token },
+  });
+  expect(await early.text()).toContain('This machine is installing an update');
   await machine.daemon.stop();
   await expect(page.getByRole('main')).toShow('The daemon is restarting.');
   expect(await page.getByRole('button').count()).toBe(0);

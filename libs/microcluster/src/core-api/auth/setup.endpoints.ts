@@ -110,7 +110,9 @@ export class SetupEndpoints {
     },
   })
   async bootstrap(request: CoreRequest): Promise<void> {
-    await this.setup.bootstrap(await this.authorize(request, setupBootstrapSchema), request.source);
+    const body = await this.authorize(request, setupBootstrapSchema);
+    await this.updates.requireIdle();
+    await this.setup.bootstrap(body, request.source);
   }
 
   @CoreRoute('POST', `${SETUP_PATH}/administrator`, {
@@ -130,7 +132,9 @@ export class SetupEndpoints {
     doc: { summary: 'Join a cluster with a token', body: setupJoinSchema },
   })
   async join(request: CoreRequest): Promise<void> {
-    await this.setup.join(await this.authorize(request, setupJoinSchema), request.source);
+    const body = await this.authorize(request, setupJoinSchema);
+    await this.updates.requireIdle();
+    await this.setup.join(body, request.source);
   }
 
   @CoreRoute('POST', `${SETUP_PATH}/cancel`, {

@@ -147,8 +147,7 @@ export class Updates {
   /** Installs a file on a machine that is in no cluster. @throws InvalidValueError if the file is refused */
   async installAlone(request: Upload): Promise<void> {
     const { installer, follower } = this.deps;
-    if ((await this.setupStatus())?.progress)
-      throw conflict('An update is already being installed');
+    await this.requireIdle();
     await this.receive(request, async ({ manifest, digest }, store) => {
       await requireNewer(manifest.version, [installer]);
       await follower.exclusively(async () => {
@@ -156,6 +155,12 @@ export class Updates {
         follower.standalone = { id: randomUUID(), action: 'standalone', digest };
       }, request.signal);
     });
+  }
+
+  /** @throws MicroclusterError `CONFLICT` while a machine that is in no cluster installs an update */
+  async requireIdle(): Promise<void> {
+    if ((await this.setupStatus())?.progress)
+      throw conflict('This machine is installing an update; wait for its end');
   }
 
   /** `undefined` if this machine has no installer. */
