@@ -42,7 +42,7 @@ describe.runIf(hasDpkg)('a project with a signing key', () => {
   });
 
   it('cannot package code that contains the key', async () => {
-    await project.run(`echo "globalThis.key = \\\`$(cat ../notes.key)\\\`;" >> dist/main.js`);
+    await project.run(`echo "\nglobalThis.key = \\\`$(cat ../notes.key)\\\`;" >> dist/main.js`);
 
     for (const command of [DEB, 'npx microcluster bundle --no-build --no-check']) {
       expect(await project.run(command)).toEqual({
