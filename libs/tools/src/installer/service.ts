@@ -5,6 +5,8 @@ import { z } from 'zod';
 import { lastLines, run } from './programs.js';
 
 const EXIT_MESSAGE = /Main process exited, code=(\w+), status=(\d+)\/(\S+)/;
+/** After a crash, systemd logs one for each thread of the database process. They would hide the cause. */
+const KILL_MESSAGES = /^\S+: Killing process \d+ .*/gm;
 const RETRY_MS = 10_000;
 const PROBE_LIMITS = { timeout: 15_000, maxBuffer: 256 * 1024 };
 /** Prints the status code, and then the body. It changes its own user, after which that user cannot debug it. */
@@ -102,8 +104,9 @@ export class Service {
     return [{ name: 'daemon', reason: 'it does not respond on its control socket' }];
   }
 
-  log(): Promise<string[]> {
-    return this.journal(`--unit=${this.unit}`);
+  async log(): Promise<string[]> {
+    const lines = await this.journal(`--unit=${this.unit}`);
+    return lastLines(lines.replaceAll(KILL_MESSAGES, ''));
   }
 
   /** Reads the journal, because systemd forgets the exit status when it restarts the daemon. */
@@ -111,16 +114,16 @@ export class Service {
     const since = `--since=@${Math.floor(this.watchedSince / 1000)}`;
     // Without `--reverse`, journalctl prints the first lines since that time instead of the last.
     const lines = await this.journal(since, '--reverse', '_PID=1', `UNIT=${this.unit}`);
-    const [, code, status, signal] = EXIT_MESSAGE.exec(lines.join('\n')) ?? [];
+    const [, code, status, signal] = EXIT_MESSAGE.exec(lines) ?? [];
     if (code === undefined) return 'has exited';
     return code === 'exited' ? `has exited with status ${status}` : `was killed by SIG${signal}`;
   }
 
   /** Never rejects, because a rollback must not depend on the journal. */
-  private async journal(...filter: string[]): Promise<string[]> {
+  private async journal(...filter: string[]): Promise<string> {
     const options = { timeout: PROBE_LIMITS.timeout };
     await run('journalctl', ['--sync'], options).catch(() => '');
-    const args = ['--quiet', '--all', '--output=cat', '--lines=30', ...filter];
-    return lastLines(await run('journalctl', args, options).catch(() => ''));
+    const args = ['--quiet', '--all', '--output=cat', '--lines=300', ...filter];
+    return run('journalctl', args, options).catch(() => '');
   }
 }
