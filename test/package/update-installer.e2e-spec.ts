@@ -387,13 +387,16 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       const seed = (root) =>
         `mkdir -p ${root}/var/lib/seed; echo shipped > ${root}/var/lib/seed/file`;
       await update({ change: `${seed('.')}; ${seed('usr/share/notes/update/pristine')}` });
-      await machine.run('echo changed > /var/lib/seed/file');
+      await machine.run('echo changed > /var/lib/seed/file; echo own > /etc/notes/own.conf');
       const { install, rollBack } = await checked({
-        change: "touch etc/notes/new.conf; sed -i '$a /etc/notes/new.conf' DEBIAN/conffiles",
+        change: `for name in new own; do
+          touch etc/notes/$name.conf; sed -i "\\$a /etc/notes/$name.conf" DEBIAN/conffiles; done`,
       });
       await reach('installed', install);
       await reach('rolled-back', rollBack);
-      expect(await output('test ! -e /etc/notes/new.conf; cat /var/lib/seed/file')).toBe('shipped');
+      expect(
+        await output('test ! -e /etc/notes/new.conf; cat /var/lib/seed/file /etc/notes/own.conf'),
+      ).toBe('shipped\nown');
     });
 
     it('reports a previous release that does not start either, and keeps its package', async () => {
@@ -455,7 +458,7 @@ describe.runIf(hasDpkg && canCreateHosts && canBootRoot && systemctl)(
       await update({ launcher: '[ ! -e "$STATE_DIR/migrated" ] && exec $daemon' });
       const launcher = 'touch "$STATE_DIR/migrated"; exec $daemon';
       const { version, install, rollBack } = await checked({ launcher });
-      await reach('installed', { ...install, irreversible: true });
+      await reach('installed', { ...install, waiting: true });
       expect((await reach('failed', rollBack)).error).toMatch(/The migrations may have run/);
       await expectRunning(version);
     });

@@ -58,6 +58,8 @@ export const installerRequestSchema = z.object({
   migration_seconds: z.number().nonnegative().optional(),
   /** With `install`: whether a migration may keep the previous release from starting. */
   irreversible: z.boolean().optional(),
+  /** With `install`: whether the start of a later member may run such a migration. */
+  waiting: z.boolean().optional(),
   /** With `install`: whether the service must keep running for now, because another member is down. */
   hold: z.boolean().optional(),
   /** The space that must stay free in the state directory, or the database would reject writes. */

@@ -69,6 +69,12 @@ export class Installer {
     return this.deps.workspace.state;
   }
 
+  /** In a waiting upgrade, the members after this one start only once it has stayed up. */
+  private get mayHaveMigrated(): boolean {
+    const { irreversible, waiting, phase } = this.state;
+    return irreversible || (waiting && phase === 'installed');
+  }
+
   /** The configuration of the release that is installed now. */
   private get configFile(): string {
     return join(updateFolder(this.deps.config.name), INSTALLER_FILES.config);
@@ -87,7 +93,7 @@ export class Installer {
     } catch (error) {
       if (this.state.step === 'prepare') return this.end('rolled-back', failureOf(error));
       // Never replace the operator's choice, even if it does not start.
-      const irreversible = this.state.irreversible && !(error instanceof InstalledByHand);
+      const irreversible = this.mayHaveMigrated && !(error instanceof InstalledByHand);
       const change = { phase: 'rolling-back', activity: null, irreversible } as const;
       await this.save({ ...change, ...failureOf(error) }).catch(async (cause: unknown) => {
         // The disk may stay full for a long time, and dpkg may have stopped the service.
@@ -115,6 +121,7 @@ export class Installer {
         phase: 'installing',
         migration_seconds,
         irreversible: !!request.irreversible,
+        waiting: !!request.waiting,
       });
     } else if (request.id !== id && ['check', 'standalone'].includes(request.action)) {
       const start = { id: request.id, standalone: request.action === 'standalone', ended };
@@ -311,7 +318,6 @@ export class Installer {
   private ensureInstalled(version: string | null, file: string, seconds: number): Promise<void> {
     const { config, service } = this.deps;
     return this.retryWhileLocked(seconds, async () => {
-      if (this.state.phase === 'installing') await this.waitWhileHeld();
       const installed = await installedPackage(config.name);
       if (installed.version === version && installed.isComplete) return true;
       if (![this.state.previous, this.state.version].includes(installed.version))
@@ -323,21 +329,27 @@ export class Installer {
     });
   }
 
-  /** The wait ends with a cancellation, or when the other member returns, or when there is no daemon to keep running. */
-  private async waitWhileHeld(): Promise<void> {
+  /**
+   * The wait ends with a cancellation, when the other member returns, or when there is no daemon to keep running.
+   *
+   * @returns its duration in milliseconds
+   */
+  private async waitWhileHeld(): Promise<number> {
     const { daemon, service } = this.deps;
+    const began = performance.now();
     while ((await daemon.request())?.hold === true && (await service.observe()).isActive) {
       await this.save({ activity: 'Waiting for another member to respond' });
       await setTimeout(POLL_MS);
     }
-    await this.throwIfCanceled();
+    return performance.now() - began;
   }
 
   /** @param attempt returns false if another program holds dpkg's lock */
   private async retryWhileLocked(seconds: number, attempt: () => Promise<boolean>): Promise<void> {
-    const deadline = performance.now() + seconds * 1_000;
+    let deadline = performance.now() + seconds * 1_000;
     const { activity, phase } = this.state;
     for (;;) {
+      if (phase === 'installing') deadline += await this.waitWhileHeld();
       if (phase !== 'rolling-back') await this.throwIfCanceled();
       if (await attempt()) return this.save({ activity });
       if (performance.now() > deadline) {

@@ -36,10 +36,11 @@ export async function repack(name: string, target: string, next: string): Promis
     } else if (hasPristine || !isChangeable(path)) await linkOrCopy(source, copy);
     if (hasPristine && path.startsWith('/etc/')) conffiles += `${path}\n`;
   }
-  // dpkg would keep the conffiles that only the next release has, although they may be why it fails.
+  // dpkg would keep the conffiles that the next release adds, although they may be why it fails.
   const known = new Set(listed.map(([, path]) => path));
   for (const path of (await run('dpkg-deb', ['--info', next, 'conffiles'])).match(/^\/.*/gm) ?? [])
-    if (!known.has(path)) conffiles += `remove-on-upgrade ${path}\n`;
+    if (!known.has(path) && (await lstatIfExists(path)) === undefined)
+      conffiles += `remove-on-upgrade ${path}\n`;
 
   const control = (await query('--status', name)).replaceAll(STATUS_FIELDS, '');
   await writeFile(join(root, 'DEBIAN/control'), control);

@@ -17,6 +17,7 @@ const stateSchema = installerStatusSchema.extend({
   step: z.enum(['prepare', 'install', 'start', 'reinstall']).default('prepare'),
   migration_seconds: z.number().default(0),
   irreversible: z.boolean().default(false),
+  waiting: z.boolean().default(false),
   /** The latest uploads that have ended. */
   ended: z.array(z.string()).default([]),
 });

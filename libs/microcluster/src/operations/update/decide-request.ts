@@ -38,8 +38,8 @@ export function decideRequest(
       if (rollout.turn !== name) return undefined;
       if (rollout.state === 'rolling-back') return { id, action: 'roll-back' };
       if (isBusy && status.phase !== 'installing') return undefined;
-      const { migration_seconds, irreversible, hold = false } = rollout;
-      return { id, action: 'install', migration_seconds, irreversible, hold };
+      const { migration_seconds, irreversible, waiting, hold = false } = rollout;
+      return { id, action: 'install', migration_seconds, irreversible, waiting, hold };
     }
     if (isBusy || upload === undefined) return { id, action: 'roll-back' };
   }
