@@ -14,6 +14,7 @@ import { MembersTable } from '../../database/tables/members-table.js';
 import { RebuildTable } from '../../database/tables/rebuild-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
+import { UpdateTable } from '../../database/tables/update-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
 import { VirtualAddressTable } from '../../database/tables/virtual-address-table.js';
 import type { CoreTables, Tables } from './core-tables.js';
@@ -41,6 +42,7 @@ export function tablesOf(session: FixtureSession): Tables {
     users: new UsersTable(session),
     virtualAddress: new VirtualAddressTable(session),
     rebuild: new RebuildTable(session),
+    update: new UpdateTable(session),
     schemaState: () => readSchemaState(session),
   };
 }
