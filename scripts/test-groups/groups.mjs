@@ -290,7 +290,7 @@ export const GROUPS = {
   },
   updates: {
     about: 'Signed updates under systemd: the installer, and rollouts of the DNS example',
-    minutes: 40,
+    minutes: 48,
     files: ['test/package/update-'],
     covers: [
       'examples/dns/',

@@ -421,7 +421,7 @@ describe.runIf(canRun && browser)('an update of the DNS example', { timeout: TIM
       await confirm();
       await expectUpdated(release.version);
     }
-    const [lost, remaining] = othersThan(await cluster.leader()).concat(members);
+    const [lost, remaining] = othersThan(await cluster.leader());
     await lost.powerOff();
     members.splice(members.indexOf(lost), 1);
     await remaining.run(`dnsctl cluster remove ${lost.name} --force --yes`);
