@@ -1,4 +1,5 @@
 /** Three machines with release 1.0.0 of the DNS example, a spare machine, and a client with Chromium. */
+/* oxlint-disable vitest/no-standalone-expect -- Only tests call these methods. */
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
