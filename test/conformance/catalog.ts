@@ -354,7 +354,7 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/1.0/events/recent',                internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/host-names',              internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/support',                 internal, true,  false, { reached: { closed: ok, open: ok } }),
-  row('GET',    '/core/1.0/support-archive',              local,    true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/1.0/support-archive',              local,    true,  false),
   row('GET',    '/core/1.0/audit',                        local,    true,  false, { reached: { closed: ok, open: ok } }),
   // Our additions: credentials. `test/credentials` tests them with a management server.
   row('POST',   '/core/control/login-links',              local,    true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),

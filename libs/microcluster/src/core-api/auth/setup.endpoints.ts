@@ -5,7 +5,7 @@ import type { z } from 'zod';
 import { SetupCode } from '../../auth/setup/setup-code.js';
 import { Setup } from '../../auth/setup/setup.js';
 import { Daemon } from '../../cluster/member/daemon.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { Updates } from '../../operations/update/updates.js';
@@ -97,7 +97,10 @@ export class SetupEndpoints {
     },
   })
   async update(request: CoreRequest): Promise<void> {
-    const code = unescape(String(request.headers[SETUP_CODE_HEADER] ?? ''));
+    const header = request.headers[SETUP_CODE_HEADER];
+    if (header === undefined)
+      throw badRequest(`Send the setup code in the header ${SETUP_CODE_HEADER}`);
+    const code = unescape(String(header));
     await this.authorize({ source: request.source, body: { code } }, setupCodeSchema);
     await this.setup.update(request.source, () => this.updates.installAlone(request));
   }
