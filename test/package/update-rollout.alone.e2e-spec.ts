@@ -312,7 +312,7 @@ describe.runIf(canRun && browser)('an update of the DNS example', { timeout: TIM
     const { backup } = (await leader.get('/update')).rollout;
     await expect(panel(`The cluster was updated to ${version}`)).toShow(backup);
     await leader.run(`dnsctl backups verify '${backup}'`);
-    const audit = (await leader.run('dnsctl audit --format csv')).split('\n');
+    const audit = (await leader.run('dnsctl audit --limit 10000 --format csv')).split('\n');
     const steps = audit.filter((line) => line.includes(',update.')).slice(0, 7);
     expect(steps.toReversed()).toEqual(
       [
