@@ -62,7 +62,9 @@ async function attempt(route: string, token?: string): Promise<string> {
     body: '{',
   });
   const code = String(response.headers['x-microcluster-error']);
-  return response.status === 400 ? 'allowed' : code;
+  // This route does not parse its body, and its handler finds no installer.
+  const reached = path === '/core/1.0/update/file' ? 409 : 400;
+  return response.status === reached ? 'allowed' : code;
 }
 
 describe('the routes', () => {
