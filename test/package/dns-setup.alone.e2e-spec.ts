@@ -89,6 +89,7 @@ describe.runIf(canRun && browser)('the setup of the DNS example', { timeout: TIM
       const [method, path] = route.replaceAll(/\{\w+\}/g, 'x').split(' ');
       const options = ['-sk', '--max-time', '30', '-o', '/dev/null', '-w', '%{http_code} '];
       const data = method === 'GET' ? [] : ['--json', JSON.stringify(body)];
+      if (path.endsWith('/setup/update')) data.push('-H', `x-setup-code: ${body.code}`);
       return ['--next', ...options, '-X', method, ...data, `https://${host.ip}:8444${path}`];
     });
     const statuses = (await visitor.run('curl', ...requests.slice(1))).trim().split(' ');
