@@ -17,7 +17,7 @@ const ORIGIN = 'http://127.0.0.1:4173';
 const SEARCHES = [
   ['leader', '/docs/concepts.html'],
   ['unique constraint', '/docs/develop/add-an-endpoint.html'],
-  ['backup to S3', '/docs/operate/back-up-and-restore.html'],
+  ['backup to S3', '/docs/operate/store-backups.html'],
   ['cron', '/docs/services/schedule.html'],
   ['lost quorum', '/docs/operate/recover.html'],
   ['add a migration', '/docs/develop/add-a-migration.html'],
