@@ -112,7 +112,7 @@ export class FakeInstaller implements AsyncDisposable {
     const empty = { version: null, activity: null, error: null, log: [], dry_run: null };
     await this.record({ id, phase: 'checking', standalone: action === 'standalone', ...empty });
     const archive = await readFile(join(this.daemon.stateDir, 'update.tar'), 'latin1');
-    const version = /"version": "(.*?)"/.exec(archive)[1];
+    const version = /"version": "(.*?)"/.exec(archive)?.[1] ?? '';
     let [error, dry_run] = [this.failsToCheck, null];
     if (isDryRun && error === undefined) {
       const {
@@ -123,7 +123,7 @@ export class FakeInstaller implements AsyncDisposable {
         ...this.releases[version],
         MICROCLUSTER_TRY_UPDATES_JSON: '1',
       });
-      if (code === 0) dry_run = JSON.parse(stdout.trim().split('\n').at(-1));
+      if (code === 0) dry_run = JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
       else error = `The dry run has failed: ${stderr.trim().split('\n').at(-1)}`;
     }
     await this.record({

@@ -11,9 +11,11 @@ import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
+import { PendingRestoresTable } from '../../database/tables/pending-restores-table.js';
 import { RebuildTable } from '../../database/tables/rebuild-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
+import { UpdateLockTable } from '../../database/tables/update-lock-table.js';
 import { UpdateTable } from '../../database/tables/update-table.js';
 import { UsersTable } from '../../database/tables/users-table.js';
 import { VirtualAddressTable } from '../../database/tables/virtual-address-table.js';
@@ -43,6 +45,8 @@ export function tablesOf(session: FixtureSession): Tables {
     virtualAddress: new VirtualAddressTable(session),
     rebuild: new RebuildTable(session),
     update: new UpdateTable(session),
+    updateLock: new UpdateLockTable(session),
+    restores: new PendingRestoresTable(session),
     schemaState: () => readSchemaState(session),
   };
 }
