@@ -7,6 +7,7 @@ import {
 } from '../../database/sql/sqlite-session.fixture.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
+import { BackupSettingsTable } from '../../database/tables/backup-settings-table.js';
 import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
@@ -40,6 +41,7 @@ export function tablesOf(session: FixtureSession): Tables {
     exposedKeys: new ExposedKeysTable(session),
     formation: new FormationTables(session),
     backupId: new BackupIdTable(session),
+    backupSettings: new BackupSettingsTable(session),
     credentials: new CredentialsTables(session),
     users: new UsersTable(session),
     virtualAddress: new VirtualAddressTable(session),
