@@ -24,6 +24,7 @@ export const LAYERS = {
     'http/core-router',
     'http/routing',
     'http/servers',
+    'lists',
     'database/sql',
     'database/copy',
     'database/tables',

@@ -356,6 +356,8 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/internal/support',                 internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/support-archive',              local,    true,  false),
   row('GET',    '/core/1.0/audit',                        local,    true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/1.0/audit/entries',                local,    true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/1.0/audit/entries/export',         local,    true,  false, { reached: { closed: invalid, open: invalid } }),
   // Our additions: credentials. `test/credentials` tests them with a management server.
   row('POST',   '/core/control/login-links',              local,    true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
   row('POST',   '/core/1.0/sessions',                     internal, true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),

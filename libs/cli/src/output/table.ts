@@ -1,4 +1,5 @@
 /** Renders rows as a grid, as columns without borders, or as CSV. */
+import { spreadsheetText } from '@microcluster/nest/operator-input';
 import stringWidth from 'string-width';
 import { escapeLines } from './escaping-terminal.js';
 
@@ -122,13 +123,8 @@ function center(text: string, width: number): string {
   return ' '.repeat(left) + text + ' '.repeat(gap - left);
 }
 
-/** A spreadsheet evaluates a cell that begins with one of these, even after white space. */
-const FORMULA = /^\s*[=+\-@＝＋－＠]/;
-/** A negative number, or the hyphen that stands for no value. */
-const NEGATIVE = /^-(?:\d+(?:\.\d+)?(?:e[+-]?\d+)?)?$/i;
-
 function csvCell(value: string): string {
-  const cell = escapeLines(FORMULA.test(value) && !NEGATIVE.test(value) ? `'${value}` : value);
+  const cell = escapeLines(spreadsheetText(value));
   // Quote semicolons and tabs too, because some spreadsheets also split unquoted text at semicolons and tabs.
   return /[",;\t\n]|^\s/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }

@@ -113,7 +113,7 @@ export { listBackups, verifyStoredBackup } from '../operations/backup/backup-too
 export type { StorageOptions, StoredBackup } from '../operations/backup/stored-backups.js';
 export type { MissingItem } from '../operations/support/archive-contents.js';
 export type { SupportArchive } from '../operations/support/write-support-archive.js';
-export type { AuditEntry, AuditPage } from '../protocol/audit.js';
+export type { AuditEntry, AuditList, AuditPage } from '../protocol/audit.js';
 export type { BackupDownload, DaemonBackupSettings } from '../protocol/backup-status.js';
 export type {
   BackupHead,

@@ -3,6 +3,9 @@ import { z } from 'zod';
 
 export const AUDIT_PATH = '/core/1.0/audit';
 
+/** The list that the console shows, and its export. */
+export const AUDIT_LIST_PATH = `${AUDIT_PATH}/entries`;
+
 /** The most entries that one response contains. */
 export const MAX_AUDIT_PAGE = 1_000;
 
@@ -36,3 +39,14 @@ export const auditPageSchema = z.object({
   complete: z.boolean(),
 });
 export type AuditPage = z.output<typeof auditPageSchema>;
+
+/** Response of `GET /core/1.0/audit/entries`. */
+export const auditListSchema = z.object({
+  rows: z.array(auditEntrySchema).readonly(),
+  /** The number of entries that match the search and the filters. */
+  total: z.number(),
+  offset: z.number(),
+  limit: z.number(),
+  complete: auditPageSchema.shape.complete,
+});
+export type AuditList = z.output<typeof auditListSchema>;
