@@ -59,6 +59,29 @@ export function storedStates(state: JobState): readonly string[] {
   return state === 'waiting' ? WAITING_STATES : [state];
 }
 
+export interface JobSelection {
+  readonly states: readonly string[];
+  /** The SQL condition that applies in addition to the stored states. */
+  readonly condition: string;
+}
+
+/**
+ * A canceled job has the state `failed`.
+ *
+ * @param state `undefined` selects all jobs
+ * @param withoutCanceled whether `failed` leaves out the canceled jobs
+ */
+export function selection(
+  state: JobState | 'canceled' | undefined,
+  withoutCanceled: boolean,
+): JobSelection {
+  if (state === 'canceled') return { states: ['failed'], condition: 'canceled IS NOT NULL' };
+  return {
+    states: (state === undefined ? JOB_STATES : [state]).flatMap(storedStates),
+    condition: state === 'failed' && withoutCanceled ? 'canceled IS NULL' : 'true',
+  };
+}
+
 export const INFO_COLUMNS = `id, name, state, priority, attempts, ${UNIQUE_KEY} AS uniqueKey, member, error,
   created_at AS createdAt, run_at AS runAt, finished_at AS finishedAt, concurrency_key AS concurrencyKey, progress, canceled`;
 export const DETAIL_COLUMNS = `${INFO_COLUMNS}, data, result, result_error AS resultError, stack`;

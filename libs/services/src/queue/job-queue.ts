@@ -9,7 +9,13 @@ import { serialize } from './job-data.js';
 import { JobFailedError, memberRemoved } from './job-handler.js';
 import { JobHistory } from './job-history.js';
 import { newJobId } from './job-id.js';
-import type { JobDetails, JobInfo, JobState, QueueSummary } from './job-info.js';
+import {
+  selection,
+  type JobDetails,
+  type JobInfo,
+  type JobState,
+  type QueueSummary,
+} from './job-info.js';
 import { JobInserts, type NewJob } from './job-inserts.js';
 import { JobRunner } from './job-runner.js';
 import { JobTable } from './job-table.js';
@@ -18,6 +24,7 @@ import { QueueNotices } from './queue-notices.js';
 import {
   addManyOptionsSchema,
   addOptionsSchema,
+  clearedStateSchema,
   jobNameSchema,
   jobToAddSchema,
   listOptionsSchema,
@@ -233,12 +240,18 @@ export class JobQueue {
     throw new ServiceError('CONFLICT', `The job ${id} is running. Cancel it first`);
   }
 
-  /** Deletes all jobs of one name and state. @returns their number */
-  async clear(name: string, state: Exclude<JobState, 'active'>): Promise<number> {
-    const states = listOptionsSchema.shape.state
-      .unwrap()
-      .exclude(['active'], 'must be delayed, waiting, completed or failed');
-    const count = await this.table.clear(parseName(name), parse(states, state, 'state'));
+  /**
+   * Deletes all jobs of one name and state. `failed` includes the canceled jobs, unless you set `keepCanceled`.
+   *
+   * @returns their number
+   */
+  async clear(
+    name: string,
+    state: Exclude<JobState, 'active'> | 'canceled',
+    { keepCanceled = false }: { readonly keepCanceled?: boolean } = {},
+  ): Promise<number> {
+    const jobs = selection(parse(clearedStateSchema, state, 'state'), keepCanceled);
+    const count = await this.table.clear(parseName(name), jobs);
     this.announceEnded();
     return count;
   }

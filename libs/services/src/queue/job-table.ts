@@ -6,14 +6,14 @@ import { CANCELED } from './job-handler.js';
 import {
   DETAIL_COLUMNS,
   INFO_COLUMNS,
-  JOB_STATES,
-  storedStates,
+  selection,
   toJobDetails,
   toJobInfo,
   type DetailRow,
   type InfoRow,
   type JobDetails,
   type JobInfo,
+  type JobSelection,
   type JobState,
   type QueueSummary,
 } from './job-info.js';
@@ -74,7 +74,7 @@ export class JobTable {
 
   /** The jobs that were added or retried last come first. */
   async list(name: string, state: JobState | undefined, limit: number): Promise<JobInfo[]> {
-    const states = (state === undefined ? JOB_STATES : [state]).flatMap(storedStates);
+    const { states } = selection(state, false);
     const rows = await this.database.query<InfoRow>(
       `SELECT ${INFO_COLUMNS} FROM cluster_jobs AS job
          WHERE number IN (${firstOfEachPriority(storedNames('?2', '?1'), 'DESC LIMIT ?3')}) ORDER BY number DESC LIMIT ?3`,
@@ -152,8 +152,8 @@ export class JobTable {
   }
 
   retryFailed(name: string): Promise<number> {
-    return this.changeAll(name, 'failed', (condition, ...parameters) =>
-      this.change(`${RETRY} AND canceled IS NULL AND ${condition}`, ...parameters),
+    return this.changeAll(name, selection('failed', true), (condition, ...parameters) =>
+      this.change(`${RETRY} AND ${condition}`, ...parameters),
     );
   }
 
@@ -166,8 +166,8 @@ export class JobTable {
     return (await this.delete(`id = ? AND state <> 'active'`, id)) === 1;
   }
 
-  clear(name: string, state: Exclude<JobState, 'active'>): Promise<number> {
-    return this.changeAll(name, state, (...which) => this.delete(...which));
+  clear(name: string, jobs: JobSelection): Promise<number> {
+    return this.changeAll(name, jobs, (...which) => this.delete(...which));
   }
 
   private async delete(condition: string, ...parameters: Parameter[]): Promise<number> {
@@ -182,19 +182,19 @@ export class JobTable {
   /** Changes the current jobs of one name and state in batches. It lists them first, so that it ends even if more arrive. */
   private async changeAll(
     name: string,
-    state: JobState,
+    { states, condition }: JobSelection,
     change: (condition: string, ...parameters: Parameter[]) => Promise<number>,
   ): Promise<number> {
-    const which = [name, JSON.stringify(storedStates(state))];
+    const which = [name, JSON.stringify(states)];
     const jobs = await this.database.query<{ number: number }>(
-      `SELECT number FROM cluster_jobs WHERE ${isJobOf('?1')} AND state IN (SELECT value FROM json_each(?2))`,
+      `SELECT number FROM cluster_jobs WHERE ${isJobOf('?1')} AND state IN (SELECT value FROM json_each(?2)) AND ${condition}`,
       which,
     );
     let count = 0;
     for (let at = 0; at < jobs.length; at += BATCH_SIZE) {
       // The unary plus keeps SQLite from scanning the index on the state.
       count += await change(
-        `${jobNameIn('name')} = ? AND +state IN (SELECT value FROM json_each(?)) AND number IN (SELECT value FROM json_each(?))`,
+        `${jobNameIn('name')} = ? AND +state IN (SELECT value FROM json_each(?)) AND ${condition} AND number IN (SELECT value FROM json_each(?))`,
         ...which,
         JSON.stringify(jobs.slice(at, at + BATCH_SIZE).map(({ number }) => number)),
       );

@@ -162,6 +162,11 @@ export const jobToAddSchema = z.strictObject({
 });
 export const waitForOptionsSchema = z.strictObject({ signal: signalSchema });
 
+export const clearedStateSchema = z.enum(
+  ['delayed', 'waiting', 'completed', 'failed', 'canceled'],
+  'must be delayed, waiting, completed, failed or canceled',
+);
+
 export const listOptionsSchema = z.strictObject({
   state: z
     .enum(

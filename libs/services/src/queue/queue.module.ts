@@ -28,6 +28,7 @@ import {
 } from './queue-options.js';
 import { QueueWorker } from './queue-worker.js';
 import { QueueOperations } from './queue.operations.js';
+import { QueueRoutes } from './queue.routes.js';
 import { RunningJobs } from './running-jobs.js';
 import { WorkerWakeups } from './worker-wakeups.js';
 
@@ -62,6 +63,7 @@ const CONFIGURED = 'the options of ClusterQueueModule';
     QueueWorker,
     JobQueue,
     QueueOperations,
+    QueueRoutes,
   ],
   exports: [JobQueue, JobRunner, QueueNotices],
 })

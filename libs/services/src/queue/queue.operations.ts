@@ -152,13 +152,18 @@ export class QueueOperations {
   }
 
   @CliCommand('clear <name> <state>', {
-    description: 'Delete all delayed, waiting, completed or failed jobs of a name',
+    description: 'Delete all delayed, waiting, completed, failed or canceled jobs of a name',
     scope: 'jobs:write',
+    options: { '--keep-canceled': 'with the state failed, keep the jobs that were canceled' },
     confirm: 'The jobs cannot be recovered. Delete them?',
   })
-  async clear({ args: [name = '', state] }: CliCall): Promise<string> {
+  async clear({ args: [name = '', state], options }: CliCall): Promise<string> {
     await this.require(name);
-    return `Deleted ${jobs(await this.queue.clear(name, state as Exclude<JobState, 'active'>))}`;
+    const keepCanceled = options['keepCanceled'] === true;
+    const count = await this.queue.clear(name, state as Exclude<JobState, 'active'>, {
+      keepCanceled,
+    });
+    return `Deleted ${jobs(count)}`;
   }
 
   @DoctorCheck('queue')
