@@ -36,7 +36,10 @@ async function fingerprint() {
     .toSorted()
     .map((name) => join(SOURCE, name));
   const hash = createHash('sha256');
-  for (const file of [join(root, 'package-lock.json'), new URL(import.meta.url), ...sources]) {
+  const others = ['package-lock.json', 'libs/console/src/number-format.ts'].map((it) =>
+    join(root, it),
+  );
+  for (const file of [...others, new URL(import.meta.url), ...sources]) {
     hash.update(await readFile(file));
   }
   return hash.digest('hex');

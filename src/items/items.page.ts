@@ -5,10 +5,9 @@ import {
   ConsoleAction,
   ConsolePage,
   type ConsoleActionCall,
-  type ConsoleQuery,
-  type ConsoleRows,
+  type ConsoleRepositoryRows,
 } from '@microcluster/console';
-import { Raw, Repository } from 'typeorm';
+import { Repository } from 'typeorm';
 import { Item, MAX_NAME_LENGTH } from './item.entity.js';
 
 @ConsolePage('Items', {
@@ -19,15 +18,8 @@ import { Item, MAX_NAME_LENGTH } from './item.entity.js';
 export class ItemsPage {
   constructor(@InjectRepository(Item) private readonly items: Repository<Item>) {}
 
-  async list({ search, offset, limit }: ConsoleQuery): Promise<ConsoleRows<Item>> {
-    const [rows, total] = await this.items.findAndCount({
-      // Use instr(), which has no wildcards, unlike LIKE.
-      where: { name: Raw((name) => `instr(lower(${name}), lower(:search)) > 0`, { search }) },
-      order: { id: 'DESC' },
-      skip: offset,
-      take: limit,
-    });
-    return { rows, total };
+  list(): ConsoleRepositoryRows<Item> {
+    return { repository: this.items, order: { id: 'DESC' } };
   }
 
   @ConsoleAction('Add item', { on: 'page', scope: 'items:write', fields: { name: 'Name' } })

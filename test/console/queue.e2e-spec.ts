@@ -93,7 +93,7 @@ it('shows a viewer the progress, but no stack and no action', async ({ page }) =
   await expect(dialog).toShow(/Failed.*Installing.*No space/s);
   expect(await dialog.innerText()).not.toMatch(/Error:|switch-1/);
   await member.control('queue', 'remove', id);
-  await expect(dialog).toShow('no longer among the newest');
+  await expect(dialog).toShow('The job no longer exists');
 });
 
 it('lets an operator cancel jobs, and skips them when retrying all', async ({ page }) => {
@@ -122,6 +122,12 @@ it('lets an operator cancel jobs, and skips them when retrying all', async ({ pa
     state: 'failed',
     canceled: true,
   });
+
+  await button(page, 'Canceled').click();
+  await button(page, 'Delete all canceled jobs of flash').click();
+  await expect(dialog).toShow('This deletes 2 canceled jobs');
+  await button(page, 'Delete all canceled').click();
+  await expect(page.getByRole('main')).toShow('No canceled jobs');
 });
 
 it('shows the member that a job is bound to, before its first attempt', async ({ page }) => {

@@ -30,6 +30,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/features/console/pages',
     'GET /core/features/console/pages/{page}',
     'GET /core/features/console/pages/{page}/details',
+    'GET /core/features/console/pages/{page}/export',
     'GET /core/features/console/pages/{page}/actions/{action}',
     'POST /core/features/console/pages/{page}/actions/{action}',
     'POST /core/control/commands/{group}/{command}',
@@ -118,7 +119,11 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'PUT /core/1.0/users/{name}',
     'DELETE /core/1.0/users/{name}',
   ],
-  audit: ['GET /core/1.0/audit'],
+  audit: [
+    'GET /core/1.0/audit',
+    'GET /core/1.0/audit/entries',
+    'GET /core/1.0/audit/entries/export',
+  ],
   daemon: [
     'PUT /core/1.0/daemon/config',
     'PATCH /core/1.0/daemon/config',
@@ -137,5 +142,6 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/features/console/tables/sizes',
     'GET /core/features/console/tables/rows',
     'GET /core/features/console/tables/row',
+    'GET /core/features/console/tables/export',
   ],
 };

@@ -13,6 +13,7 @@ export {
   type ConsolePageOptions,
   type ConsolePageProvider,
   type ConsoleQuery,
+  type ConsoleRepositoryRows,
   type ConsoleRows,
 } from './pages/decorators.js';
 export { ConsoleFieldError } from './pages/input.js';

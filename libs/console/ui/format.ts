@@ -1,6 +1,8 @@
 /** Formats values for display. */
+import { formatNumber } from '../src/number-format.js';
 
-const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+export { formatBytes, formatMeasurement, formatNumber } from '../src/number-format.js';
+
 const DURATION_UNITS = [
   ['year', 365.25 * 86_400],
   ['day', 86_400],
@@ -16,21 +18,6 @@ const COMMAND =
 /** `1 member`, `1,200 members`. */
 export function count(amount: number, noun: string, plural = `${noun}s`): string {
   return `${formatNumber(amount)} ${amount === 1 ? noun : plural}`;
-}
-
-export function formatNumber(value: number): string {
-  return value.toLocaleString('en-US', { maximumFractionDigits: 20 });
-}
-
-/** Rounds a measurement to about three digits. */
-export function formatMeasurement(value: number): string {
-  const digits = value >= 100 ? 0 : value >= 1 ? 1 : 2;
-  return value.toLocaleString('en-US', { maximumFractionDigits: digits });
-}
-
-export function formatBytes(bytes: number): string {
-  const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${formatMeasurement(bytes / 1024 ** power)} ${BYTE_UNITS[power]}`;
 }
 
 /** A duration in its largest unit: `5 minutes`. */

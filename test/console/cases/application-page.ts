@@ -49,12 +49,12 @@ describe("An application's page", () => {
 
     await page.getByRole('searchbox').fill('PAGED');
     await expect(main).toShow('51 matches');
-    await button(page, 'Next').click();
+    await button(page, 'Next page').click();
     await expect(main).toShow('51–51 of 51');
     await button(page, 'paged-1').click();
     await expect(page.getByRole('dialog')).toShow('paged-1');
     await button(page, 'Close').click();
-    expect(await page.getByRole('button', { name: /Add|Rename|Delete/ }).count()).toBe(0);
+    expect(await page.getByRole('button', { name: /Add item|Rename|Delete/ }).count()).toBe(0);
 
     await page.getByRole('searchbox').fill('paged_');
     await expect(main).toShow('No matches');

@@ -50,12 +50,12 @@ describe('Data', () => {
     await expect(panel(page, 'Tables')).not.toShow('core_');
     await expect(page.getByRole('link', { name: 'SQL' })).not.toBeVisible();
     await button(page, 'Next page').click();
-    await expect(content).toShow('Rows 51–61 of 61');
+    await expect(content).toShow('51–61 of 61');
     await expect(page).toBeAccessible();
     await expect(page).toFitPhone();
 
     await button(page, 'id').click();
-    await expect(content).toShow('Rows 1–50 of 61');
+    await expect(content).toShow('1–50 of 61');
     await button(page, 'id').click();
     await expect(content.getByRole('row').nth(1)).toShow(`9007199254740993${MARKUP}`);
     await button(page, 'Open row 1').click();

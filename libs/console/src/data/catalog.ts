@@ -2,29 +2,43 @@
 import type { DqliteDataSource, SqlParameter } from '@microcluster/dqlite';
 import { applicationTables, type ApplicationTable } from '@microcluster/nest';
 import { ForbiddenException, NotFoundException } from '@nestjs/common';
+import { HiddenColumns } from '../hidden-columns.js';
 
 export type Manager = DqliteDataSource['manager'];
 
 interface Instruction {
   readonly opcode: string;
-  /** For an instruction that opens a table or an index, its root page. */
+  /** The number of a cursor. */
+  readonly p1: number;
+  /** The root page of the table or index that the instruction opens, or the position of the column that it reads. */
   readonly p2: number;
 }
 
 const OPENS_TREE = new Set(['OpenRead', 'ReopenIdx']);
 const OPENS_VIRTUAL_TABLE = 'VOpen';
+const READS_COLUMN = 'Column';
+/** The columns of a table and of its indexes, in their stored order. A virtual generated column is not stored. */
+const STORED_COLUMNS = `SELECT rootpage, seqno AS position, info.name AS name
+    FROM sqlite_master AS tree, pragma_index_xinfo(tree.name) AS info WHERE tbl_name = ? COLLATE NOCASE AND info.name IS NOT NULL
+  UNION ALL SELECT rootpage, row_number() OVER (ORDER BY cid) - 1, info.name
+    FROM sqlite_master AS tree, pragma_table_xinfo(tree.name) AS info
+    WHERE tree.name = ? COLLATE NOCASE AND hidden <> 2 AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(tree.name))`;
 
 export function quoteName(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
 }
 
 export class Catalog {
+  private readonly hidden: HiddenColumns;
+
   private constructor(
     private readonly manager: Manager,
     readonly tables: readonly ApplicationTable[],
     /** The root pages of the application's tables and of their indexes. */
     private readonly rootPages: ReadonlySet<number>,
-  ) {}
+  ) {
+    this.hidden = new HiddenColumns(manager.dataSource.entityMetadatas);
+  }
 
   /**
    * @param manager the entity manager of a transaction, so that the schema cannot change after a check
@@ -52,22 +66,64 @@ export class Catalog {
     return this.manager.query<Row[]>(sql, [...parameters]);
   }
 
+  /** Runs a query that reads rows. @throws as {@link check} does */
+  async read<Row>(sql: string, parameters: readonly SqlParameter[] = []): Promise<Row[]> {
+    await this.check(sql, parameters);
+    return this.inspect<Row>(sql, parameters);
+  }
+
   /**
-   * Runs a query that reads rows. SQLite's compiled program shows which tables it opens, however deeply views are nested
-   * and however they spell a name.
+   * SQLite's compiled program shows which tables a query opens, however deeply views are nested and however they spell a
+   * name.
    *
    * @throws ForbiddenException if it opens a table that is not the application's, or a virtual table, whose module can
    * read any table
    */
-  async read<Row>(sql: string, parameters: readonly SqlParameter[] = []): Promise<Row[]> {
-    const program = await this.inspect<Instruction>(`EXPLAIN ${sql}`, parameters);
-    for (const { opcode, p2 } of program) {
+  async check(sql: string, parameters: readonly SqlParameter[] = []): Promise<void> {
+    for (const { opcode, p2 } of await this.inspect<Instruction>(`EXPLAIN ${sql}`, parameters)) {
       if (opcode === OPENS_VIRTUAL_TABLE) throw forbidden('a virtual table');
       if (OPENS_TREE.has(opcode) && !this.rootPages.has(p2)) {
         throw forbidden('a table that does not belong to the application');
       }
     }
-    return this.inspect<Row>(sql, parameters);
+  }
+
+  /** The columns that have `select: false`, and those of a view or a generated column that read such a column. */
+  async hiddenAmong(table: string, columns: readonly string[]): Promise<string[]> {
+    const places = await this.hiddenPlaces();
+    const hidden = columns.filter((column) => this.hidden.has(table, column));
+    const others = columns.filter((column) => !hidden.includes(column));
+    if (others.length === 0 || !(await this.reads(places, table, others))) return hidden;
+    for (const column of others) if (await this.reads(places, table, [column])) hidden.push(column);
+    return hidden;
+  }
+
+  /** The root page and the position of each hidden column, in its table and in each index. */
+  private async hiddenPlaces(): Promise<Set<string>> {
+    const places = new Set<string>();
+    for (const table of this.hidden.tables) {
+      type Stored = { rootpage: number; position: number; name: string };
+      for (const it of await this.inspect<Stored>(STORED_COLUMNS, [table, table])) {
+        if (this.hidden.has(table, it.name)) places.add(`${it.rootpage}:${it.position}`);
+      }
+    }
+    return places;
+  }
+
+  private async reads(
+    places: ReadonlySet<string>,
+    table: string,
+    columns: readonly string[],
+  ): Promise<boolean> {
+    if (places.size === 0) return false;
+    const sql = `EXPLAIN SELECT ${columns.map(quoteName).join(', ')} FROM ${quoteName(table)}`;
+    const program = await this.inspect<Instruction>(sql);
+    const opened = program.filter(({ opcode }) => OPENS_TREE.has(opcode));
+    return program.some(
+      ({ opcode, p1: cursor, p2: position }) =>
+        opcode === READS_COLUMN &&
+        opened.some(({ p1, p2 }) => p1 === cursor && places.has(`${p2}:${position}`)),
+    );
   }
 }
 

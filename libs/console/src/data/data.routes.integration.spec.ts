@@ -1,3 +1,4 @@
+import { text } from 'node:stream/consumers';
 import type { DqliteDataSource } from '@microcluster/dqlite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ENGINES } from '../../../microcluster/src/database/engine/engines.fixture.js';
@@ -29,7 +30,7 @@ const SCHEMA = [
      (zeroblob(2000000), NULL, 0), (replace(hex(zeroblob(500)), '00', 'é'), NULL, 0)`,
   `CREATE TABLE ${odd} (${odd} TEXT, c0 REAL, b BLOB, n INT, PRIMARY KEY (${odd}, c0, b, n)) WITHOUT ROWID`,
   `INSERT INTO ${odd} VALUES ('<b>', 2, X'00', 9007199254740993), ('<b>', 1, X'00', 9007199254740993),
-     (hex(zeroblob(500)), 3, X'01', 1)`,
+     (hex(zeroblob(500)), 3, X'01', 1), ('a' || char(0) || 'b', 4, X'', 1)`,
   `CREATE TABLE large (id INTEGER PRIMARY KEY, indexed, plain, partial, folded,
      twice AS (id * 2), FOREIGN KEY (plain, partial) REFERENCES other (a, b) ON DELETE CASCADE)`,
   'CREATE TABLE other (a, b, rowid TEXT NOT NULL DEFAULT 0, UNIQUE (a, b))',
@@ -65,6 +66,7 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
     return routes[route]({
       query: new URLSearchParams(query),
       signal,
+      audit: () => {},
       hasScope: (scope) => scopes.includes(scope),
     });
   }
@@ -110,16 +112,16 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
     'search_data',
     'dbstat',
   ])('do not find %s', async (table) => {
-    for (const route of ['schema', 'rows', 'row']) {
-      await expect(get(route, { table })).rejects.toMatchObject({ status: 404 });
+    for (const route of ['schema', 'rows', 'row', 'export']) {
+      await expect(get(route, { table, format: 'csv' })).rejects.toMatchObject({ status: 404 });
     }
   });
 
   it.each(['direct', 'nested', 'of_feature', 'of_schema', 'search', 'of_virtual', 'of_shadow'])(
     'do not read other tables through %s',
     async (table) => {
-      for (const route of ['rows', 'row']) {
-        await expect(get(route, { table })).rejects.toMatchObject({ status: 403 });
+      for (const route of ['rows', 'row', 'export']) {
+        await expect(get(route, { table, format: 'csv' })).rejects.toMatchObject({ status: 403 });
       }
     },
   );
@@ -172,11 +174,12 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
 
   it('read a WITHOUT ROWID table with odd names', async () => {
     const page = await get('rows', { table: ODD, sort: 'c0' });
-    expect(page.columns[0].name).toBe(ODD);
-    expect(column(page, 1)).toEqual(['1.0', '2.0', '3.0']);
+    expect(page.columns[0]).toBe(ODD);
+    expect(column(page, 1)).toEqual(['1.0', '2.0', '3.0', '4.0']);
 
-    const byKey = await get('row', { table: ODD, key: page.rows[1].key });
-    expect(byKey.values).toEqual(page.rows[1].values);
+    for (const { key, values } of [page.rows[1], page.rows[3]]) {
+      expect((await get('row', { table: ODD, key })).values).toEqual(values);
+    }
 
     expect(page.rows[2].key).toBeNull();
     const byPosition = await get('row', { table: ODD, sort: 'c0', offset: 2 });
@@ -193,29 +196,60 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
   });
 
   it('read a table with 400 columns', async () => {
-    expect(column(await get('rows', { table: 'wide' }), 399)).toEqual(['399']);
+    expect(column(await get('rows', { table: 'wide', search: '399' }), 399)).toEqual(['399']);
   });
 
   it('page through a view', async () => {
     const page = await get('rows', { table: 'plain_view', sort: 'a', order: 'desc', offset: 100 });
 
-    expect(page).toMatchObject({ count: 120, is_large: false, rows: { length: 20 } });
+    expect(page).toMatchObject({ total: 120, rows: { length: 20 } });
     expect(page.rows[0]).toEqual({ key: null, values: [{ type: 'integer', value: '20' }] });
   });
 
-  it('stop counting a large table, and sort it only through an index', async () => {
-    const page = await get('rows', { table: 'large', sort: 'indexed' });
+  it('search, filter and sort a large table, and reach its last row', async () => {
+    const rows = (query) => get('rows', { table: 'large', ...query });
+    const last = await rows({ sort: 'twice', offset: 10_000 });
+    const found = await rows({ search: '-999', 'min.id': '1,000', sort: 'indexed' });
 
-    expect(page).toMatchObject({ count: 10_000, is_large: true });
-    expect(column(page, 0)[0]).toBe('10001');
-    const sortable = page.columns.filter((it) => it.sortable).map(({ name }) => name);
-    expect(sortable).toEqual(['id', 'indexed']);
-    await expect(get('rows', { table: 'large', sort: 'plain' })).rejects.toThrow(/needs an index/);
+    expect([last.total, ...column(last, 0)]).toEqual([10_001, '10001']);
+    expect([found.total, column(found, 0)[0]]).toEqual([10, '9999']);
+    expect(await database.dataSource.query(found.sql)).toHaveLength(10);
+  });
+
+  it('export whole values with their types', async () => {
+    const exported = async (query) => text((await get('export', query)).body);
+
+    const kinds = await exported({ table: 'kinds', format: 'json' });
+    expect(kinds.replace('0'.repeat(4_000_000), 'ZEROS').split('\n')).toEqual([
+      '[',
+      '{"value":null,"at":1.5,"flag":null},',
+      '{"value":"","at":null,"flag":1},',
+      '{"value":9223372036854775807,"at":null,"flag":0},',
+      '{"value":2.0,"at":null,"flag":0},',
+      '{"value":"ZEROS","at":null,"flag":0},',
+      `{"value":"${'é'.repeat(500)}","at":null,"flag":0}`,
+      ']',
+      '',
+    ]);
+    expect(await exported({ table: ODD, format: 'csv', 'is.c0': '4' })).toContain(
+      '\r\n"a\0b",4.0,"",1\r\n',
+    );
+    expect(JSON.parse(await exported({ table: 'large', format: 'json' }))).toHaveLength(10_001);
+  });
+
+  it('release the connection of an export whose client leaves', async () => {
+    for (let count = 0; count < 10; count++) {
+      (await get('export', { table: 'large', format: 'json' })).body.destroy();
+    }
+
+    expect(await text((await get('export', { table: 'wide', format: 'csv' })).body)).toContain(
+      '399',
+    );
   });
 
   it.each([
     ['rows', {}, 400, /table/],
-    ['rows', { table: 'large', offset: 10_000 }, 400, /offset/],
+    ['rows', { table: 'large', offset: -1 }, 400, /offset/],
     ['rows', { table: 'large', order: 'desc; --' }, 400, /order/],
     ['rows', { table: 'kinds', sort: '(SELECT 1)' }, 400, /no column/],
     ['rows', { table: 'broken' }, 400, /no such table: main.dropped/],

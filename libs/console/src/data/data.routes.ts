@@ -1,27 +1,20 @@
 /** The routes that browse the application's tables. A table's name is a query parameter, because it can be `..`. */
 import { DqliteDataSource, isDqliteError } from '@microcluster/dqlite';
 import { ManagementRoute, type ManagementRequest } from '@microcluster/nest';
+import { exportList, parseListQuery, streamRows, type ExportValue } from '@microcluster/nest/lists';
 import { BadRequestException, Injectable, ServiceUnavailableException } from '@nestjs/common';
-import { z } from 'zod';
 import { Catalog } from './catalog.js';
 import type { RowDetail, TablePage, TableSchema, TableSizes, TableSummary } from './data.types.js';
-import { MAX_ROWS, TableRows } from './table-rows.js';
+import { parseExact } from './exact-values.js';
+import { TableRows } from './table-rows.js';
 import { readSchema } from './table-schema.js';
 import { readSizes } from './table-sizes.js';
 
-/** For all queries of one request. It limits a view, whose query can take any time. */
-const DEADLINE_MS = 5000;
+/** For all queries of one request. It limits the search of a huge table, and a view, which can take any time. */
+const DEADLINE_MS = 10_000;
 /** Measuring the tables takes a few seconds per GiB. */
 const SIZES_DEADLINE_MS = 30_000;
 const READ = { scope: 'data:read' };
-
-const querySchema = z.object({
-  table: z.string(),
-  offset: z.coerce.number().int().min(0).lt(MAX_ROWS).default(0),
-  sort: z.string().optional(),
-  order: z.enum(['asc', 'desc']).default('asc'),
-  key: z.string().optional(),
-});
 
 type Request = Pick<ManagementRequest, 'query' | 'signal' | 'hasScope'>;
 
@@ -43,26 +36,43 @@ export class DataRoutes {
 
   @ManagementRoute('GET', 'console/tables/schema', READ)
   async schema(request: Request): Promise<TableSchema> {
-    const { table } = parseQuery(request.query);
+    const table = tableIn(request);
     return this.withCatalog(request, (catalog) => readSchema(catalog, catalog.find(table)));
   }
 
   @ManagementRoute('GET', 'console/tables/rows', READ)
   async rows(request: Request): Promise<TablePage> {
-    const { table, ...position } = parseQuery(request.query);
-    return this.withCatalog(request, async (catalog) => {
-      const rows = await TableRows.open(catalog, catalog.find(table));
-      return rows.page(position);
-    });
+    const query = parseListQuery(request.query);
+    return this.withRows(request, (rows) => rows.page(query));
   }
 
   @ManagementRoute('GET', 'console/tables/row', READ)
   async row(request: Request): Promise<RowDetail> {
-    const { table, key, ...position } = parseQuery(request.query);
-    return this.withCatalog(request, async (catalog) => {
-      const rows = await TableRows.open(catalog, catalog.find(table));
-      return key === undefined ? rows.rowAt(position) : rows.rowByKey(key);
-    });
+    const key = request.query.get('key');
+    const query = parseListQuery(request.query);
+    return this.withRows(request, (rows) =>
+      key === null ? rows.rowAt(query) : rows.rowByKey(key),
+    );
+  }
+
+  /** The statement runs after the transaction of its check, so that a slow download takes only a stream's connection. */
+  @ManagementRoute('GET', 'console/tables/export', { ...READ, audit: 'table.export' })
+  async export(request: Request & Pick<ManagementRequest, 'audit'>): Promise<unknown> {
+    request.audit({ target: tableIn(request) });
+    const query = parseListQuery(request.query);
+    return exportList(request.query, () =>
+      this.withRows(request, async (rows) => ({
+        columns: rows.names,
+        rows: exactRows(streamRows(this.dataSource, await rows.all(query), request.signal)),
+      })),
+    );
+  }
+
+  private withRows<T>(request: Request, work: (rows: TableRows) => Promise<T>): Promise<T> {
+    const table = tableIn(request);
+    return this.withCatalog(request, async (catalog) =>
+      work(await TableRows.open(catalog, catalog.find(table))),
+    );
   }
 
   /** A feature's tables can hold credentials, so they need the scope that could read them anyway. */
@@ -82,11 +92,14 @@ export class DataRoutes {
   }
 }
 
-function parseQuery(query: URLSearchParams): z.output<typeof querySchema> {
-  const parsed = querySchema.safeParse(Object.fromEntries(query));
-  if (parsed.success) return parsed.data;
-  const problems = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
-  throw new BadRequestException(`Invalid query parameters: ${problems.join('; ')}`);
+function tableIn({ query }: Request): string {
+  const table = query.get('table');
+  if (table !== null) return table;
+  throw new BadRequestException('The query parameter "table" is missing');
+}
+
+async function* exactRows(results: AsyncIterable<object>): AsyncGenerator<ExportValue[]> {
+  for await (const result of results) yield Object.values(result).map(parseExact);
 }
 
 function explain(error: unknown, deadlineMs: number): unknown {

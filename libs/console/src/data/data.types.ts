@@ -1,5 +1,6 @@
 /** The responses of the Data page's routes. */
 import type { ValuePreview } from '@microcluster/nest/client';
+import type { ListPage } from '@microcluster/nest/lists';
 
 export interface TableSummary {
   readonly name: string;
@@ -67,15 +68,10 @@ export interface TableRow {
 }
 
 /** Response of `GET console/tables/rows`. */
-export interface TablePage {
-  /** In a large table, only a column with an index is sortable. */
-  readonly columns: readonly { readonly name: string; readonly sortable: boolean }[];
-  readonly rows: readonly TableRow[];
-  readonly offset: number;
-  readonly page_size: number;
-  /** The number of rows. If `is_large` is set, the table has more rows than this, and paging ends here. */
-  readonly count: number;
-  readonly is_large: boolean;
+export interface TablePage extends ListPage<TableRow> {
+  readonly columns: readonly string[];
+  /** The columns that are left out because of `select: false`. */
+  readonly hidden: readonly string[];
   /** A plain query for the same rows. */
   readonly sql: string;
 }

@@ -1,4 +1,6 @@
 /** Turns the values that an application returns into cells of bounded size. */
+import type { ExportValue } from '@microcluster/nest/lists';
+import type { IsHidden } from '../hidden-columns.js';
 import type { Cell, ColumnType, PageColumn, StatusTone } from './pages.types.js';
 
 /** A column whose type may depend on the values. */
@@ -8,18 +10,27 @@ export interface Column {
   readonly type?: ColumnType | undefined;
   readonly tones?: Readonly<Record<string, StatusTone>> | undefined;
   readonly detailsOnly?: boolean | undefined;
+  readonly sortable?: boolean | undefined;
+  readonly filterable?: boolean | undefined;
 }
 
 export const MAX_COLUMNS = 50;
+
+export function isRow(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
 
 export function valueOf(row: object, name: string): unknown {
   return Reflect.get(row, name);
 }
 
-/** One column for each property of the rows, in the order of their first appearance. */
-export function columnsOf(rows: readonly object[]): Column[] {
+/** One column for each property of the rows that is not hidden, in the order of their first appearance. */
+export function columnsOf(rows: readonly object[], isHidden: IsHidden): Column[] {
   const names = new Set(rows.flatMap((row) => Object.keys(row)));
-  return [...names].slice(0, MAX_COLUMNS).map((name) => ({ name }));
+  return [...names]
+    .filter((name) => !rows.some((row) => Object.hasOwn(row, name) && isHidden(row, name)))
+    .slice(0, MAX_COLUMNS)
+    .map((name) => ({ name }));
 }
 
 /** Fills in the defaults of a column, from its name and its values in `rows`. */
@@ -44,7 +55,12 @@ export function labelOf(name: string): string {
     .replace(/^./u, (first) => first.toUpperCase());
 }
 
-export function cellOf(value: unknown, type: ColumnType | undefined, maxLength: number): Cell {
+export function cellOf(
+  value: unknown,
+  type: ColumnType,
+  maxLength: number,
+  isHidden: IsHidden,
+): Cell {
   if (value === undefined || value === null) return null;
   if (value instanceof Date || (type === 'time' && typeof value === 'number')) {
     // `toJSON()` returns null for an invalid date.
@@ -54,7 +70,18 @@ export function cellOf(value: unknown, type: ColumnType | undefined, maxLength: 
     return value;
   }
   const isSafeBigInt = typeof value === 'bigint' && Number.isSafeInteger(Number(value));
-  return isSafeBigInt ? Number(value) : shorten(textOf(value), maxLength);
+  return isSafeBigInt ? Number(value) : shorten(textOf(value, isHidden), maxLength);
+}
+
+/** Like {@link cellOf}, but with the whole value, its bytes and its structure. */
+export function exportValueOf(value: unknown, type: ColumnType, isHidden: IsHidden): ExportValue {
+  if (typeof value === 'bigint' || value instanceof Uint8Array) return value;
+  const isStructure =
+    typeof value === 'object' &&
+    value !== null &&
+    !(value instanceof Date || value instanceof Error);
+  const json = isStructure ? jsonOf(value, isHidden) : undefined;
+  return json === undefined ? cellOf(value, type, Infinity, isHidden) : { json };
 }
 
 export function shorten(text: string, maxLength: number): string {
@@ -63,7 +90,7 @@ export function shorten(text: string, maxLength: number): string {
     : `${text.slice(0, maxLength - 1).replace(/\p{Cs}$/u, '')}…`;
 }
 
-function textOf(value: unknown): string {
+function textOf(value: unknown, isHidden: IsHidden): string {
   if (typeof value === 'function') return '(function)';
   if (typeof value !== 'object') return String(value);
   if (ArrayBuffer.isView(value)) return `(${value.byteLength} bytes of binary data)`;
@@ -71,15 +98,19 @@ function textOf(value: unknown): string {
   const items: unknown = value instanceof Set ? [...value] : value;
   if (Array.isArray(items) && items.every((item) => typeof item !== 'object'))
     return items.join(', ');
-  try {
-    return JSON.stringify(items, jsonValue) ?? '';
-  } catch {
-    // Show a placeholder for a circular value, such as an entity with relations in both directions.
-    return '(object)';
-  }
+  return jsonOf(items, isHidden) ?? '(object)';
 }
 
-function jsonValue(_name: string, value: unknown): unknown {
-  if (value instanceof Map) return Object.fromEntries(value);
-  return typeof value === 'bigint' ? String(value) : value;
+/** `undefined` for a circular value, such as an entity with relations in both directions. */
+function jsonOf(root: unknown, isHidden: IsHidden): string | undefined {
+  try {
+    return JSON.stringify(root, function (this: object, name: string, value: unknown): unknown {
+      if (isHidden(this, name)) return undefined;
+      if (value instanceof Map) return Object.fromEntries(value);
+      if (value instanceof Set) return [...value];
+      return typeof value === 'bigint' ? String(value) : value;
+    });
+  } catch {
+    return undefined;
+  }
 }

@@ -1,3 +1,4 @@
+import { DqliteDataSource } from '@microcluster/dqlite';
 import { ScopeCatalog } from '@microcluster/nest';
 import { Injectable, Scope } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
@@ -23,7 +24,12 @@ async function start(...providers) {
   const scopes = new ScopeCatalog({ pages: { description: 'Pages' } });
   const module = await Test.createTestingModule({
     imports: [DiscoveryModule],
-    providers: [PageRegistry, { provide: ScopeCatalog, useValue: scopes }, ...providers],
+    providers: [
+      PageRegistry,
+      { provide: ScopeCatalog, useValue: scopes },
+      { provide: DqliteDataSource, useValue: {} },
+      ...providers,
+    ],
   }).compile();
   await module.init();
   return module.get(PageRegistry).all.map(({ declaration }) => declaration);
@@ -56,7 +62,7 @@ describe('the declaration of a page', () => {
     [{ when: true }, /when: must be a function/],
     [{ on: 'page', when: () => true }, /a page action has no row/],
     [{ fields: { a: { type: 'select' } } }, /fields\.a: must have choices/],
-    [{ fields: { a: { type: 'number', default: '1' } } }, /fields\.a\.default: must be a number/],
+    [{ fields: { a: { type: 'number', default: 'one' } } }, /fields\.a\.default: must be a number/],
     [
       { fields: { a: { type: 'number', multiline: true } } },
       /only one of a type, multiline and file/,

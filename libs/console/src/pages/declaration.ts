@@ -64,6 +64,8 @@ const columnSchema = z
       .record(z.string(), z.enum(['good', 'info', 'warning', 'critical', 'neutral']))
       .optional(),
     detailsOnly: z.boolean().optional(),
+    sortable: z.boolean().optional(),
+    filterable: z.boolean().optional(),
   })
   .refine(
     ({ type = 'status', tones }) => tones === undefined || type === 'status',

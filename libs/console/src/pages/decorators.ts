@@ -1,9 +1,13 @@
 /** The decorators with which an application adds pages to the console. */
 import 'reflect-metadata';
 import { NeedsProvider, type Actor } from '@microcluster/nest';
+import type { ListQuery } from '@microcluster/nest/lists';
+import type { FindOptionsRelations, FindOptionsWhere, ObjectLiteral, Repository } from 'typeorm';
 import type { ColumnType, FieldType, FieldValue, StatusTone } from './pages.types.js';
 
 type MaybePromise<T> = T | Promise<T>;
+/** A {@link ConsoleRepositoryRows}. It also accepts a result whose `'DESC'` TypeScript has widened to `string`. */
+type Listed<Row> = { readonly repository: { find(): Promise<Row[]> } };
 
 export interface ConsoleColumn {
   /** Default: derived from the property's name, so `createdAt` becomes "Created at". */
@@ -14,6 +18,10 @@ export interface ConsoleColumn {
   readonly tones?: Readonly<Record<string, StatusTone>>;
   /** Shows the property in the row's details, but not in the table. */
   readonly detailsOnly?: boolean;
+  /** Whether users can sort by the column. Default: `true`, unless `list()` returns `{ rows, total }`. */
+  readonly sortable?: boolean;
+  /** Whether users can filter by the column. It has the same default as `sortable`. */
+  readonly filterable?: boolean;
 }
 
 export interface ConsolePageOptions {
@@ -25,22 +33,34 @@ export interface ConsolePageOptions {
   readonly scope?: string;
   /** The property that identifies a row, for details and row actions. Default: `id`. */
   readonly key?: string;
-  /** The properties to show, with a label or options for each. No others are sent. Default: all properties. */
+  /**
+   * The properties to show, with a label or options for each. No others are sent. Default: all properties, except the
+   * columns with `select: false`.
+   */
   readonly columns?: readonly string[] | Readonly<Record<string, string | ConsoleColumn>>;
 }
 
 export interface ConsoleContext {
   readonly actor: Actor;
-  /** Aborts after 10 s for a read. For an action, it aborts once the user has left and 60 s have passed. */
+  /** Aborts after 10 s for a read, and after an hour for an export. For an action, it aborts once the user has left and 60 s have passed. */
   readonly signal: AbortSignal;
 }
 
-/** What `list()` receives. It can ignore all of it. */
-export interface ConsoleQuery extends ConsoleContext {
-  /** The text that the user searches for, or `''`. */
-  readonly search: string;
-  readonly offset: number;
+/** What `list()` receives. Only a method that returns `{ rows, total }` needs to apply it. */
+export interface ConsoleQuery extends ConsoleContext, ListQuery {
   readonly limit: number;
+  /** Set if only the row with this key is needed, for its details or an action. */
+  readonly key?: string | undefined;
+}
+
+/** The entities of a repository. The database searches, filters, sorts and pages them. */
+export interface ConsoleRepositoryRows<Row extends ObjectLiteral = ObjectLiteral> {
+  readonly repository: Repository<Row>;
+  /** Restricts the rows, also for details, actions and exports. */
+  readonly where?: FindOptionsWhere<Row> | FindOptionsWhere<Row>[];
+  /** The order until the user sorts by a column. */
+  readonly order?: { readonly [Property in keyof Row]?: 'ASC' | 'DESC' };
+  readonly relations?: FindOptionsRelations<Row>;
 }
 
 /** The rows from `offset` on, and the number of all rows that match the search. */
@@ -51,8 +71,8 @@ export interface ConsoleRows<Row> {
 
 /** The methods of a `@ConsolePage()` class. */
 export interface ConsolePageProvider<Row extends object = object> {
-  /** Return an array of all rows, which the console then searches and pages, or do both and return one page. */
-  list(query: ConsoleQuery): MaybePromise<readonly Row[] | ConsoleRows<Row>>;
+  /** Return a repository or an array of all rows, which the console then searches and pages, or return one page. */
+  list(query: ConsoleQuery): MaybePromise<readonly Row[] | ConsoleRows<Row> | Listed<Row>>;
   /** Properties that the details of a row show in addition to its columns. */
   details?(row: Row, context: ConsoleContext): MaybePromise<object>;
 }
@@ -60,7 +80,7 @@ export interface ConsolePageProvider<Row extends object = object> {
 export interface ConsoleField<Row = unknown> {
   /** Default: derived from the field's name. */
   readonly label?: string;
-  /** Default: `select` if there are `choices`, and otherwise `text`. */
+  /** A `number` gives a `bigint` for an integer beyond 2^53. Default: `select` if there are `choices`, and otherwise `text`. */
   readonly type?: FieldType;
   readonly choices?: readonly string[];
   /** Default: `true`. An optional field that is left empty is missing from `input`. */
@@ -75,7 +95,7 @@ export interface ConsoleField<Row = unknown> {
   /** The size limit of a multi-line text or a file. Default: 64 KiB. All fields of an action can have 2 MiB together. */
   readonly maxBytes?: number;
   /** The initial value of a row action's field. `true` takes the row's property that has the field's name. */
-  readonly prefill?: boolean | ((row: Row) => FieldValue | null | undefined);
+  readonly prefill?: boolean | ((row: Row) => FieldValue | bigint | null | undefined);
 }
 
 /** The value of a field with `file`. */

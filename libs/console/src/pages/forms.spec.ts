@@ -15,6 +15,7 @@ class HostsPage {
     return [
       { id: 1, key: KEY, port: '22', note: null, aliases: ['a', 'b'] },
       { id: 2, aliases: [], note: 'two\nlines' },
+      { id: 4, aliases: [], port: 9007199254740993n },
       { id: 3, aliases: [], note: ['a list'] },
     ];
   }
@@ -59,11 +60,26 @@ const file = (bytes: Buffer) => ({ name: 'a.txt', content: bytes.toString('base6
 it('sends whole prefilled values, and only to a user who may run the action', async () => {
   expect((await send({ url: `${URL}?key=1` })).metadata).toEqual({
     key: KEY,
-    port: 22,
+    port: '22',
     note: '',
     aliases: 'a,b',
   });
   expect((await send({ url: `${URL}?key=1` }, ['viewer'])).error_code).toBe(403);
+});
+
+it.each([
+  ['9007199254740993', 9007199254740993n],
+  ['9007199254740991', 9007199254740991],
+  ['-.50', -0.5],
+  ['1e3', 1000],
+])('passes the number %s exactly', async (port, value) => {
+  await edit({ port });
+
+  expect(received.port).toBe(value);
+});
+
+it('prefills a large integer with all its digits', async () => {
+  expect((await send({ url: `${URL}?key=4` })).metadata.port).toBe('9007199254740993');
 });
 
 it('prefills no value that the form would change', async () => {

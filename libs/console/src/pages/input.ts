@@ -5,6 +5,8 @@ import type { ConsoleFile } from './decorators.js';
 import type { FieldValue, PageField, SentFile, SentValue } from './pages.types.js';
 
 const MAX_TEXT_LENGTH = 10_000;
+/** What a browser's number field sends. */
+const NUMBER = /^-?(?=\.?\d)\d{0,400}(?:\.\d{1,400})?(?:e[+-]?\d{1,3})?$/i;
 
 /**
  * Rejects an action's input. The console shows the message beside the field.
@@ -22,7 +24,7 @@ export class ConsoleFieldError extends BadRequestException {
   }
 }
 
-export type Input = Record<string, FieldValue | ConsoleFile>;
+export type Input = Record<string, FieldValue | bigint | ConsoleFile>;
 
 /** @throws BadRequestException, which is a {@link ConsoleFieldError} for the first field with a problem */
 export function parseInput(
@@ -53,7 +55,7 @@ export function inputProblem(field: PageField, value: SentValue): string | undef
   const tooLarge = `must have at most ${maxBytes.toLocaleString('en')} bytes`;
   switch (type) {
     case 'number':
-      return typeof value === 'number' ? undefined : 'must be a number';
+      return numberProblem(value);
     case 'checkbox':
       return typeof value === 'boolean' ? undefined : 'must be true or false';
     case 'select':
@@ -74,8 +76,29 @@ export function inputProblem(field: PageField, value: SentValue): string | undef
   }
 }
 
+function numberProblem(value: SentValue): string | undefined {
+  if (typeof value === 'number') return undefined;
+  if (typeof value !== 'string' || !NUMBER.test(value)) return 'must be a number';
+  const isExact = digitsOf(String(numberOf(value))) === digitsOf(value);
+  return isExact ? undefined : 'has more digits than a number can hold';
+}
+
+/** An integer that a `number` would round becomes a `bigint`. */
+function numberOf(text: string): number | bigint {
+  return /^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : Number(text);
+}
+
+/** The significant digits. */
+function digitsOf(text: string): string {
+  return text
+    .replace(/e.*/i, '')
+    .replaceAll(/[-.]/g, '')
+    .replaceAll(/^0+|0+$/g, '');
+}
+
 function decode(field: PageField, value: SentValue): Input[string] {
   if (typeof value === 'object') return fileOf(field, value);
+  if (field.type === 'number' && typeof value === 'string') return numberOf(value);
   return field.type === 'multiline' ? withUnixLineBreaks(String(value)) : value;
 }
 

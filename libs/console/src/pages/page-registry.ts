@@ -1,7 +1,9 @@
 /** Finds the application's pages at startup. */
+import { DqliteDataSource } from '@microcluster/dqlite';
 import { ScopeCatalog } from '@microcluster/nest';
 import { Injectable, NotFoundException, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
+import { HiddenColumns, type IsHidden } from '../hidden-columns.js';
 import { ApplicationPage } from './application-page.js';
 import { mistake, parsePage } from './declaration.js';
 import { declaredActionsOf, declaredPageOf, type ConsolePageProvider } from './decorators.js';
@@ -9,10 +11,13 @@ import { declaredActionsOf, declaredPageOf, type ConsolePageProvider } from './d
 @Injectable()
 export class PageRegistry implements OnModuleInit {
   private readonly byId = new Map<string, ApplicationPage>();
+  /** Follows the data source's entities, which it knows only when the database is open. */
+  private hidden: HiddenColumns | undefined;
 
   constructor(
     private readonly discovery: DiscoveryService,
     private readonly scopes: ScopeCatalog,
+    private readonly dataSource: DqliteDataSource,
   ) {}
 
   /** @throws ConfigurationError if a declaration has a mistake */
@@ -69,6 +74,13 @@ export class PageRegistry implements OnModuleInit {
     for (const action of actions) {
       this.scopes.requireDeclared(action.scope, `@ConsoleAction() on ${className}.${action.id}()`);
     }
-    this.byId.set(id, new ApplicationPage(declaration, provider as ConsolePageProvider));
+    const page = new ApplicationPage(declaration, provider as ConsolePageProvider, this.isHidden);
+    this.byId.set(id, page);
   }
+
+  private readonly isHidden: IsHidden = (holder, property) => {
+    const entities = this.dataSource.entityMetadatas;
+    if (this.hidden?.entities !== entities) this.hidden = new HiddenColumns(entities);
+    return this.hidden.hasProperty(holder, property);
+  };
 }

@@ -9,6 +9,7 @@ import {
   MicroclusterError,
   type ManagementRequest,
 } from '@microcluster/nest';
+import { exportList, parseListQuery } from '@microcluster/nest/lists';
 import { anySignal } from '@microcluster/nest/timers';
 import {
   BadRequestException,
@@ -21,12 +22,13 @@ import {
   ServiceUnavailableException,
 } from '@nestjs/common';
 import { z } from 'zod';
-import { MAX_KEY_LENGTH, type ApplicationPage } from './application-page.js';
+import type { ApplicationPage } from './application-page.js';
 import { shorten } from './cells.js';
 import type { ConsoleContext } from './decorators.js';
 import type { ActionDeclaration } from './declaration.js';
 import { ConsoleFieldError, parseInput } from './input.js';
 import { PageRegistry } from './page-registry.js';
+import { MAX_KEY_LENGTH } from './page-rows.js';
 import type {
   ActionResult,
   PageSummary,
@@ -45,6 +47,7 @@ export interface PageTimeouts {
 }
 
 const MAX_MESSAGE_LENGTH = 1_000;
+const EXPORT_MS = 60 * 60_000;
 
 const viewSchema = z.object({
   search: z.string().trim().max(200).default(''),
@@ -59,7 +62,10 @@ const fileSchema = z.object({
 const actionSchema = viewSchema.extend({
   key: keySchema.optional(),
   input: z
-    .record(z.string(), z.union([z.string(), z.number(), z.boolean(), fileSchema]))
+    .record(
+      z.string(),
+      z.union([z.string(), z.number(), z.bigint().transform(String), z.boolean(), fileSchema]),
+    )
     .default({}),
 });
 
@@ -84,8 +90,24 @@ export class PageRoutes {
   @ManagementRoute('GET', 'console/pages/{page}', { scope: 'authenticated' })
   table(request: ManagementRequest): Promise<PageTable> {
     const page = this.pageOf(request);
-    const view = parse(viewSchema, Object.fromEntries(request.query));
-    return this.read(page, request, (context) => page.table(view, context));
+    const query = parseListQuery(request.query);
+    return this.read(page, request, (context) => page.table(query, context));
+  }
+
+  /** The time limit of a read would end a large export. */
+  @ManagementRoute('GET', 'console/pages/{page}/export', {
+    scope: 'authenticated',
+    audit: 'page.export',
+  })
+  async export(request: ManagementRequest): Promise<unknown> {
+    const page = this.pageOf(request);
+    const query = parseListQuery(request.query);
+    const signal = anySignal(request.signal, timeLimit(EXPORT_MS));
+    const file = exportList(request.query, () =>
+      page.export(query, { actor: request.actor, signal }),
+    );
+    if (await this.settles(page, file, signal)) return file;
+    throw new ServiceUnavailableException('The application did not return the data in time');
   }
 
   @ManagementRoute('GET', 'console/pages/{page}/details', { scope: 'authenticated' })

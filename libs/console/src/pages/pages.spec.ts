@@ -202,7 +202,9 @@ describe('an action', () => {
     [{ key: 'gone', input: { size: 1 } }, /^404 "gone" no longer exists/],
     [{ input: { size: 1 } }, /^400 A row action needs a key/],
     [{ key: 'a/b', input: { size: '' } }, /^400 Size is required/],
-    [{ key: 'a/b', input: { size: '1' } }, /^400 Size must be a number/],
+    [{ key: 'a/b', input: { size: '1 GiB' } }, /^400 Size must be a number/],
+    [{ key: 'a/b', input: { size: '0.12345678901234567891' } }, /^400 Size has more digits/],
+    [{ key: 'a/b', input: { size: '1e999' } }, /^400 Size has more digits/],
     [{ key: 'a/b', input: { size: 1, unit: 'TiB' } }, /^400 Unit must be one of: MiB, GiB/],
     [{ key: 'a/b', input: { size: 1, other: 1 } }, /^400 The action has no field "other"/],
   ])('does not run for %j', async (body, error) => {

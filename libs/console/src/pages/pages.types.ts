@@ -1,4 +1,5 @@
 /** The responses under `/core/features/console/pages`. The UI imports this file, so it has only types. */
+import type { ListPage } from '@microcluster/nest/lists';
 
 /** An item of `GET console/pages`. */
 export interface PageSummary {
@@ -20,6 +21,11 @@ export interface PageColumn {
   readonly label: string;
   readonly type: ColumnType;
   readonly tones: Readonly<Record<string, StatusTone>>;
+}
+
+export interface TableColumn extends PageColumn {
+  readonly sortable: boolean;
+  readonly filterable: boolean;
 }
 
 export interface PageRow {
@@ -67,16 +73,11 @@ export interface PageAction {
   readonly command: string | null;
 }
 
-/** Response of `GET console/pages/{id}?search=&offset=`. */
-export interface PageTable extends PageSummary {
+/** Response of `GET console/pages/{id}`, which takes the query of a list. */
+export interface PageTable extends PageSummary, ListPage<PageRow> {
   /** The name of the property that `PageRow.key` holds. */
   readonly key: string;
-  readonly columns: readonly PageColumn[];
-  readonly rows: readonly PageRow[];
-  /** The number of rows that match the search. */
-  readonly total: number;
-  readonly offset: number;
-  readonly limit: number;
+  readonly columns: readonly TableColumn[];
   readonly actions: readonly PageAction[];
 }
 

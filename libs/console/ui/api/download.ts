@@ -15,5 +15,16 @@ export async function startDownload(
   const body = { path: `/${target}` };
   const { ticket } = await request<DownloadTicket>('POST', 'core/1.0/tickets', { body, signal });
   const href = `${target}${target.includes('?') ? '&' : '?'}ticket=${encodeURIComponent(ticket)}`;
-  Object.assign(document.createElement('a'), { href, download: file }).click();
+  save(href, file);
+}
+
+/** Has the browser save what the page has created or received. */
+export function saveBlob(blob: Blob, file: string): void {
+  const href = URL.createObjectURL(blob);
+  save(href, file);
+  URL.revokeObjectURL(href);
+}
+
+function save(href: string, download: string): void {
+  Object.assign(document.createElement('a'), { href, download }).click();
 }

@@ -101,7 +101,7 @@ export function Choice<Value extends string>(props: {
   readonly label: string;
   /** The text of each option. */
   readonly options: Readonly<Record<Value, string>>;
-  readonly selected: Signal<Value>;
+  readonly selected: { value: Value };
 }): JSX.Element {
   return (
     <div class="choice" role="group" aria-label={props.label}>

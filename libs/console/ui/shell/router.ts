@@ -34,6 +34,7 @@ function readLocation(): readonly string[] {
   if (kind === 'code' || kind === 'setup') history.replaceState(null, '', href());
   return location.hash
     .slice(1)
+    .replace(/\?.*/, '')
     .split('/')
     .filter((segment) => segment !== '')
     .map(decodeSegment);

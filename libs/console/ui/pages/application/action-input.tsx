@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import type { FieldValue, PageField } from '../../../src/pages/pages.types.js';
 
-/** An empty field has the value `''`, whatever its type. */
+/** An empty field has the value `''`, whatever its type. A number stays text, which keeps all its digits. */
 export type Entered = FieldValue | File;
 
 export function ActionInput(props: {
@@ -53,7 +53,7 @@ export function ActionInput(props: {
     required,
     defaultValue: String(initial),
     onInput: ({ currentTarget: { value } }: { currentTarget: { value: string } }) =>
-      onChange(type === 'number' && value !== '' ? Number(value) : value),
+      onChange(value),
   };
   if (type === 'multiline') {
     return <textarea rows={6} autocapitalize="off" spellcheck={false} {...text} />;

@@ -1,19 +1,27 @@
 /** A page that the application declares with `@ConsolePage()`. */
-import { useSignal } from '@preact/signals';
-import { SearchX } from 'lucide-preact';
 import type { JSX } from 'preact';
-import type { PageRow, PageSummary } from '../../../src/pages/pages.types.js';
-import { useLoader } from '../../api/resource.js';
+import type {
+  PageRow,
+  PageSummary,
+  PageTable,
+  TableColumn,
+} from '../../../src/pages/pages.types.js';
 import { can } from '../../api/session.js';
-import { Button } from '../../components/button.js';
 import { openDialog } from '../../components/dialog.js';
+import type { FilterField } from '../../components/list/filters.js';
+import {
+  isNarrowed,
+  List,
+  useList,
+  type ListColumn,
+  type ListState,
+} from '../../components/list/list.js';
 import { Page, Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
-import { count, formatNumber } from '../../format.js';
+import { Empty } from '../../components/states.js';
+import { count } from '../../format.js';
 import { CellValue } from './cell-value.js';
 import { PageActionButton } from './page-action.js';
-import { loadListing, type Listing, type View } from './requests.js';
+import { pathOf, type Listing } from './requests.js';
 import { RowDialog } from './row-dialog.js';
 import './application.css';
 
@@ -22,55 +30,51 @@ const REFRESH_MS = 5_000;
 const LONG_CELL = 40;
 
 export function ApplicationPage({ page }: { readonly page: PageSummary }): JSX.Element {
-  const view = useSignal<View>({ search: '', offset: 0 });
-  // One resource serves all views, so that the rows stay on screen while the user types.
-  const resource = useLoader(page.id, (signal) => loadListing(page.id, view.peek(), signal), {
-    everyMs: REFRESH_MS,
+  const list = useList<PageTable>(pathOf(page.id), {}, { everyMs: REFRESH_MS });
+  const table = list.resource.data;
+  const listingOf = (loaded: PageTable): Listing => ({
+    table: loaded,
+    view: { search: list.query.get('search') ?? '', offset: loaded.offset },
   });
-  const show = (next: View): void => {
-    view.value = next;
-    resource.refresh();
-  };
-  const listing = resource.data;
-  const pageActions = listing?.table.actions
+  const pageActions = table?.actions
     .filter(({ on }) => on === 'page')
-    .map((action) => <PageActionButton key={action.id} listing={listing} action={action} />);
-  const search = (
-    <input
-      type="search"
-      aria-label={`Search ${page.title}`}
-      placeholder="Search"
-      maxLength={200}
-      onInput={(event) => show({ search: event.currentTarget.value.trim(), offset: 0 })}
-    />
-  );
+    .map((it) => <PageActionButton key={it.id} listing={listingOf(table)} action={it} />);
   return (
     <Page title={page.title} description={page.description ?? undefined} actions={pageActions}>
-      <Panel title={titleOf(listing)} actions={search}>
-        <Loaded resource={resource}>
-          {(loaded) => (
-            <>
-              <Rows listing={loaded} />
-              <Pager listing={loaded} onChange={(offset) => show({ ...view.value, offset })} />
-            </>
-          )}
-        </Loaded>
+      <Panel title={titleOf(list)}>
+        <List<PageRow, PageTable>
+          label={page.title}
+          list={list}
+          columns={(loaded) => columnsOf(listingOf(loaded))}
+          fields={table?.columns.filter(({ filterable }) => filterable).map(fieldOf) ?? []}
+          rowKey={({ key }, index) => key ?? index}
+          empty={
+            <Empty title="Nothing here yet">
+              Entries appear as soon as the application has them.
+            </Empty>
+          }
+          exportPath={`${pathOf(page.id)}/export`}
+          fileName={page.id}
+        />
       </Panel>
     </Page>
   );
 }
 
-function titleOf(listing: Listing | undefined): string {
-  if (listing === undefined) return 'Entries';
-  const { total } = listing.table;
-  return listing.view.search === ''
-    ? count(total, 'entry', 'entries')
-    : count(total, 'match', 'matches');
+function titleOf({ resource, query }: ListState<PageTable>): string {
+  if (resource.data === undefined) return 'Entries';
+  const { total } = resource.data;
+  return isNarrowed(query) ? count(total, 'match', 'matches') : count(total, 'entry', 'entries');
 }
 
-function Rows({ listing }: { readonly listing: Listing }): JSX.Element {
-  const { table, view } = listing;
-  const columns = table.columns.map((column, index): Column<PageRow> => ({
+function fieldOf({ name, label, type, tones }: TableColumn): FilterField {
+  return { name, label, isTime: type === 'time', choices: Object.keys(tones) };
+}
+
+function columnsOf(listing: Listing): ListColumn<PageRow>[] {
+  const { table } = listing;
+  const columns = table.columns.map((column, index): ListColumn<PageRow> => ({
+    sortBy: column.sortable ? column.name : undefined,
     title: column.label,
     ...((column.type === 'number' || column.type === 'bytes') && { kind: 'number' }),
     render: ({ key, cells }) => {
@@ -99,52 +103,5 @@ function Rows({ listing }: { readonly listing: Listing }): JSX.Element {
           )),
     });
   }
-  const empty =
-    view.search === '' ? (
-      <Empty title="Nothing here yet">Entries appear as soon as the application has them.</Empty>
-    ) : (
-      <Empty icon={SearchX} title="No matches">
-        Try a shorter search.
-      </Empty>
-    );
-  return (
-    <Table
-      label={table.title}
-      columns={columns}
-      rows={table.rows}
-      rowKey={({ key }, index) => key ?? index}
-      empty={empty}
-    />
-  );
-}
-
-function Pager(props: {
-  readonly listing: Listing;
-  readonly onChange: (offset: number) => void;
-}): JSX.Element | null {
-  const { offset, limit, total, rows } = props.listing.table;
-  if (offset === 0 && total <= limit) return null;
-  return (
-    <div class="panel-footer">
-      <span class="muted" role="status">
-        {formatNumber(offset + 1)}–{formatNumber(offset + rows.length)} of {formatNumber(total)}
-      </span>
-      <div class="actions">
-        <Button
-          small
-          disabled={offset === 0}
-          onClick={() => props.onChange(Math.max(0, offset - limit))}
-        >
-          Previous
-        </Button>
-        <Button
-          small
-          disabled={offset + limit >= total}
-          onClick={() => props.onChange(offset + limit)}
-        >
-          Next
-        </Button>
-      </div>
-    </div>
-  );
+  return columns;
 }

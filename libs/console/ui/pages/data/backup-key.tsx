@@ -2,6 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { Download } from 'lucide-preact';
 import type { JSX } from 'preact';
+import { saveBlob } from '../../api/download.js';
 import { ActionButton, ActionDialog, ActionError } from '../../components/action.js';
 import { Button } from '../../components/button.js';
 import { Copyable } from '../../components/command.js';
@@ -119,8 +120,5 @@ async function storeRecipients(recipients: string[]): Promise<string> {
 
 /** The name has the start of the public key, so that the files of several keys can be told apart. */
 function saveKey({ recipient, text }: NewKey): void {
-  const href = URL.createObjectURL(new Blob([text], { type: 'text/plain' }));
-  const download = `backup-key-${recipient.slice(0, 12)}.txt`;
-  Object.assign(document.createElement('a'), { href, download }).click();
-  URL.revokeObjectURL(href);
+  saveBlob(new Blob([text], { type: 'text/plain' }), `backup-key-${recipient.slice(0, 12)}.txt`);
 }

@@ -6,14 +6,15 @@ import type { Column } from '../../components/table.js';
 import { formatNumber } from '../../format.js';
 
 /** The column whose button opens a row. It comes first, so that it is visible in a wide table. */
-export function rowButtonColumn<Row extends { readonly position: number }>(
+export function rowButtonColumn<Row>(
+  positionOf: (row: Row) => number,
   dialogOf: (row: Row, title: string) => VNode,
 ): Column<Row> {
   return {
     title: 'Open',
     kind: 'actions',
     render(row) {
-      const number = formatNumber(row.position + 1);
+      const number = formatNumber(positionOf(row) + 1);
       return (
         <Button
           variant="quiet"

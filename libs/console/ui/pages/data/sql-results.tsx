@@ -68,11 +68,14 @@ function Result(props: { readonly label: string; readonly result: StatementPrevi
   const { result } = props;
   const { columns } = result;
   const rows = result.rows.map((values, position) => ({ values, position }));
-  const open = rowButtonColumn<(typeof rows)[number]>(({ values }, title) => (
-    <Dialog title={title} wide>
-      <RowValues columns={columns ?? []} values={values} />
-    </Dialog>
-  ));
+  const open = rowButtonColumn<(typeof rows)[number]>(
+    ({ position }) => position,
+    ({ values }, title) => (
+      <Dialog title={title} wide>
+        <RowValues columns={columns ?? []} values={values} />
+      </Dialog>
+    ),
+  );
   return (
     <div class="sql-result data-grid">
       <div class="sql-summary">

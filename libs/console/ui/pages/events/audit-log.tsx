@@ -1,20 +1,18 @@
 /** The changes that people and scripts have made, newest first. */
-import type { AuditEntry, AuditPage } from '@microcluster/nest/client';
-import { useSignal } from '@preact/signals';
+import type { AuditEntry, AuditList } from '@microcluster/nest/client';
 import { ScrollText } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { useResource } from '../../api/resource.js';
 import { withCommandName } from '../../branding.js';
 import { Badge, type Tone } from '../../components/badge.js';
-import { Button } from '../../components/button.js';
+import type { FilterField } from '../../components/list/filters.js';
+import { List, useList, type ListColumn } from '../../components/list/list.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { Empty } from '../../components/states.js';
 import { Time } from '../../components/time.js';
 import { capitalize, microctl } from '../../format.js';
 
-const PAGE_SIZE = 50;
+const PATH = 'core/1.0/audit/entries';
 
 const TONES: Readonly<Record<AuditEntry['outcome'], Tone>> = {
   succeeded: 'good',
@@ -23,10 +21,17 @@ const TONES: Readonly<Record<AuditEntry['outcome'], Tone>> = {
   unknown: 'warning',
 };
 
-const COLUMNS: readonly Column<AuditEntry>[] = [
-  { title: 'Time', render: ({ time }) => <Time value={time} absolute /> },
+const FIELDS: readonly FilterField[] = [
+  ...['actor', 'action', 'target', 'member'].map((name) => ({ name, label: capitalize(name) })),
+  { name: 'outcome', label: 'Outcome', choices: Object.keys(TONES) },
+  { name: 'time', label: 'Time', isTime: true },
+];
+
+const COLUMNS: readonly ListColumn<AuditEntry>[] = [
+  { title: 'Time', sortBy: 'time', render: ({ time }) => <Time value={time} absolute /> },
   {
     title: 'Actor',
+    sortBy: 'actor',
     render: ({ actor, kind, source }) => (
       <>
         {actor} <small>{[kind, source].filter((text) => text && text !== actor).join(' · ')}</small>
@@ -35,79 +40,43 @@ const COLUMNS: readonly Column<AuditEntry>[] = [
   },
   {
     title: 'Action',
+    sortBy: 'action',
     render: ({ action, detail }) => (
       <>
         <code>{action}</code> <small>{detail}</small>
       </>
     ),
   },
-  { title: 'Target', render: ({ target }) => target },
-  { title: 'Member', render: ({ member }) => member },
+  { title: 'Target', sortBy: 'target', render: ({ target }) => target },
+  { title: 'Member', sortBy: 'member', render: ({ member }) => member },
   {
     title: 'Outcome',
+    sortBy: 'outcome',
     render: ({ outcome }) => <Badge tone={TONES[outcome]}>{capitalize(outcome)}</Badge>,
   },
 ];
 
 export function AuditLog(): JSX.Element {
-  /** The cursors of the pages up to the displayed one. */
-  const cursors = useSignal<readonly string[]>([]);
-  const actor = useSignal('');
-  const before = cursors.value.at(-1);
-  const query = new URLSearchParams({
-    limit: String(PAGE_SIZE),
-    ...(before !== undefined && { before }),
-    ...(actor.value !== '' && { actor: actor.value }),
-  });
-  const page = useResource<AuditPage>(`core/1.0/audit?${query}`, { everyMs: 5_000 });
-  const next = page.data?.next ?? undefined;
-  const search = (
-    <input
-      type="search"
-      aria-label="Filter by the actor's name"
-      placeholder="Actor"
-      onChange={(event) => {
-        actor.value = event.currentTarget.value.trim();
-        cursors.value = [];
-      }}
-    />
-  );
+  const list = useList<AuditList>(PATH, {}, { everyMs: 5_000 });
   return (
-    <Panel title="Audit log" description="Every change, on all members." actions={search}>
-      {page.data?.complete === false && (
+    <Panel title="Audit log" description="Every change, on all members.">
+      {list.resource.data?.complete === false && (
         <Notice tone="warning">
           The database is not available, so these are only this member's recent entries.
         </Notice>
       )}
-      <Loaded resource={page}>
-        {({ entries }) => (
-          <Table
-            label="Audit log"
-            columns={COLUMNS}
-            rows={entries}
-            rowKey={({ id }) => id}
-            empty={<Empty icon={ScrollText} title="No entries" />}
-          />
-        )}
-      </Loaded>
+      <List<AuditEntry, AuditList>
+        label="Audit log"
+        list={list}
+        columns={() => COLUMNS}
+        fields={FIELDS}
+        rowKey={({ id }) => id}
+        empty={<Empty icon={ScrollText} title="No entries" />}
+        exportPath={`${PATH}/export`}
+        fileName="audit-log"
+      />
       <div class="panel-footer">
         <code class="muted">{withCommandName(microctl('audit'))}</code>
-        <div class="actions">
-          <Button
-            small
-            disabled={before === undefined}
-            onClick={() => (cursors.value = cursors.value.slice(0, -1))}
-          >
-            Newer
-          </Button>
-          <Button
-            small
-            disabled={next === undefined}
-            onClick={() => (cursors.value = [...cursors.value, next ?? ''])}
-          >
-            Older
-          </Button>
-        </div>
       </div>
     </Panel>
   );

@@ -5,10 +5,12 @@ import type { JSX } from 'preact';
 import { useResource } from '../../api/resource.js';
 import { withCommandName } from '../../branding.js';
 import { Button } from '../../components/button.js';
+import { SearchBox } from '../../components/list/search-box.js';
 import { Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
+import { parameters } from '../../shell/parameters.js';
 import { describeEvent, type EventJson } from './describe-event.js';
 import './timeline.css';
 
@@ -18,29 +20,22 @@ const MAX_LIMIT = 1_000;
 
 export function Timeline(): JSX.Element {
   const limit = useSignal(FIRST_LIMIT);
-  const filter = useSignal('');
-  const events = useResource<EventJson[]>(`core/1.0/events/recent?limit=${limit.value}`, {
+  const filter = parameters.value.get('search')?.toLowerCase() ?? '';
+  const count = filter === '' ? limit.value : MAX_LIMIT;
+  const events = useResource<EventJson[]>(`core/1.0/events/recent?limit=${count}`, {
     everyMs: 15_000,
     onEvents: true,
   });
-  const search = (
-    <input
-      type="search"
-      aria-label="Filter the events"
-      placeholder="Filter"
-      onInput={(event) => (filter.value = event.currentTarget.value.trim().toLowerCase())}
-    />
-  );
   return (
     <Panel
       title="Timeline"
       description="What this member has observed since it started. New events appear at the top."
-      actions={search}
+      actions={<SearchBox label="Search the events" />}
     >
-      <Loaded resource={events}>{(all) => <List events={all} filter={filter.value} />}</Loaded>
+      <Loaded resource={events}>{(all) => <List events={all} filter={filter} />}</Loaded>
       <div class="panel-footer">
         <code class="muted">{withCommandName(microctl('events'))}</code>
-        {events.data?.length === FIRST_LIMIT && limit.value === FIRST_LIMIT && (
+        {events.data?.length === FIRST_LIMIT && count === FIRST_LIMIT && (
           <Button small onClick={() => (limit.value = MAX_LIMIT)}>
             Show older events
           </Button>

@@ -14,33 +14,23 @@ export type Words = readonly [group: string, command: string, ...args: string[]]
 type Options = Readonly<Record<string, string>>;
 type Result<Row> = Omit<CommandResult, 'rows'> & { readonly rows?: readonly Row[] };
 
-/** Runs a command that changes nothing. */
-export function read<Row>(
-  words: Words,
-  options: Options,
-  signal: AbortSignal,
-): Promise<Result<Row>> {
-  const [group, command, ...args] = words;
-  return request('POST', pathOf(group, command), {
-    body: { args, options },
-    signal,
-    timeoutMs: READ_TIMEOUT_MS,
-  });
-}
-
 /** The rows of a command that changes nothing, kept current. */
 export function useRows<Row>(words: Words, options: Options = {}): Resource<readonly Row[]> {
-  return useLoader(
-    JSON.stringify([words, options]),
-    async (signal) => (await read<Row>(words, options, signal)).rows ?? [],
-    { everyMs: REFRESH_MS },
-  );
+  const [group, command, ...args] = words;
+  const load = async (signal: AbortSignal): Promise<readonly Row[]> => {
+    const call = { body: { args, options }, signal, timeoutMs: READ_TIMEOUT_MS };
+    return (await request<Result<Row>>('POST', pathOf(group, command), call)).rows ?? [];
+  };
+  return useLoader(JSON.stringify([words, options]), load, { everyMs: REFRESH_MS });
 }
 
-export function commandLine([group, command, ...args]: Words): string {
+export function commandLine(
+  [group, command, ...args]: Words,
+  flags: readonly string[] = [],
+): string {
   // Without `--`, a name that starts with a hyphen would be an option.
   const separator = args.some((arg) => arg.startsWith('-')) ? ['--'] : [];
-  return microctl(group, command, ...separator, ...args);
+  return microctl(group, command, ...flags, ...separator, ...args);
 }
 
 /** A button that confirms and runs a command. */
@@ -50,6 +40,8 @@ export function CommandButton(props: {
   /** Follows the verb in the dialog's title and in the button's accessible name. */
   readonly subject: string;
   readonly words: Words;
+  /** Boolean options, each with its name in the request and its flag. */
+  readonly flags?: Readonly<Record<string, string>>;
   /** The texts of the dialog's buttons. Default: the verb, and `Cancel`. */
   readonly confirm?: string;
   readonly dismiss?: string;
@@ -57,19 +49,20 @@ export function CommandButton(props: {
   /** What the command does. */
   readonly children: string;
 }): JSX.Element {
-  const { verb, words, danger = false } = props;
+  const { verb, words, flags = {}, danger = false } = props;
   const [group, command, ...args] = words;
   const title = `${verb} ${props.subject}`;
+  const options = Object.fromEntries(Object.keys(flags).map((name) => [name, true]));
   const run = async (): Promise<string> =>
-    (await request<CommandResult>('POST', pathOf(group, command), { body: { args } })).message ??
-    'Done';
+    (await request<CommandResult>('POST', pathOf(group, command), { body: { args, options } }))
+      .message ?? 'Done';
   const dialog = (
     <ActionDialog
       title={title}
       confirm={props.confirm ?? verb}
       dismiss={props.dismiss}
       danger={danger}
-      command={commandLine(words)}
+      command={commandLine(words, Object.values(flags))}
       run={run}
     >
       <p>{props.children}</p>

@@ -1,8 +1,8 @@
 /** The details of a job, kept current. */
 import type { JobDetails as StoredJob } from '@microcluster/services/queue';
 import type { JSX } from 'preact';
-import type { Json } from '../../api/client.js';
-import { useLoader } from '../../api/resource.js';
+import { path, type Json } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
 import { can } from '../../api/session.js';
 import { Command } from '../../components/command.js';
 import { Details } from '../../components/details.js';
@@ -12,40 +12,21 @@ import { Loaded } from '../../components/states.js';
 import { Missing } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatNumber } from '../../format.js';
-import { commandLine, read, REFRESH_MS } from './commands.js';
-import {
-  JOB_STATES,
-  MAX_JOBS,
-  memberText,
-  progressText,
-  shortId,
-  shownState,
-  type Job,
-} from './job.js';
+import { commandLine, REFRESH_MS } from './commands.js';
+import { memberText, progressText, QUEUE_PATH, shortId, shownState, type Job } from './job.js';
 import { State } from './parts.js';
 
-/** Only `microctl queue show` has the additional fields. */
+/** The additional fields need the scope `data:read`. */
 type DetailedJob = Job & Partial<Json<StoredJob>>;
 
-export function JobDialog({
-  queue,
-  job,
-}: {
-  readonly queue: string;
-  readonly job: Job;
-}): JSX.Element {
-  const maySeeData = can('data:read');
-  const words = ['queue', 'show', job.id] as const;
-  const load = async (signal: AbortSignal): Promise<DetailedJob> =>
-    maySeeData
-      ? JSON.parse((await read(words, {}, signal)).message ?? '')
-      : findRow(queue, job, signal);
-  const current = useLoader(job.id, load, { everyMs: REFRESH_MS });
+export function JobDialog({ job }: { readonly job: Job }): JSX.Element {
+  const target = QUEUE_PATH + path`/job?id=${job.id}`;
+  const current = useResource<DetailedJob>(target, { everyMs: REFRESH_MS });
   return (
     <Dialog title={`Job ${shortId(job)}`} wide>
       <Loaded resource={current}>{(it) => <JobDetails job={it} />}</Loaded>
-      {maySeeData ? (
-        <Command text={commandLine(words)} />
+      {can('data:read') ? (
+        <Command text={commandLine(['queue', 'show', job.id])} />
       ) : (
         <Notice>
           To see the job's data, result and stack, you need the scope <code>data:read</code>.
@@ -53,20 +34,6 @@ export function JobDialog({
       )}
     </Dialog>
   );
-}
-
-/** Searches one state at a time, because a backlog would hide a running job in the list of all states. */
-async function findRow(queue: string, job: Job, signal: AbortSignal): Promise<Job> {
-  for (const state of new Set([job.state, ...JOB_STATES])) {
-    const { rows } = await read<Job>(
-      ['queue', 'list', queue],
-      { state, limit: String(MAX_JOBS) },
-      signal,
-    );
-    const row = rows?.find(({ id }) => id === job.id);
-    if (row !== undefined) return row;
-  }
-  throw new Error(`The job is no longer among the newest ${MAX_JOBS} of any state.`);
 }
 
 function JobDetails({ job }: { readonly job: DetailedJob }): JSX.Element {
@@ -92,7 +59,7 @@ function JobDetails({ job }: { readonly job: DetailedJob }): JSX.Element {
       'Result',
       job.resultError ? <Missing key="result" text={job.resultError.message} /> : json(job.result),
     ],
-    ['Data', job.createdAt && (json(job.data) ?? noData)],
+    ['Data', can('data:read') ? (json(job.data) ?? noData) : null],
   ] as const;
   return <Details items={items.filter(([, value]) => value !== undefined && value !== null)} />;
 }

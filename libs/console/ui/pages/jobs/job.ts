@@ -1,13 +1,23 @@
 /** A job of the queue, as the list and the details show it. */
-import type { JobInfo } from '@microcluster/services/queue';
+import type { JobInfo, QueueSummary } from '@microcluster/services/queue';
 import type { Json } from '../../api/client.js';
 
-export const JOB_STATES = ['delayed', 'waiting', 'active', 'completed', 'failed'] as const;
+export const QUEUE_PATH = 'core/features/queue';
 
-/** The length of a list of jobs. */
-export const MAX_JOBS = 100;
+export const JOB_STATES = [
+  'delayed',
+  'waiting',
+  'active',
+  'completed',
+  'failed',
+  'canceled',
+] as const;
+export type JobState = (typeof JOB_STATES)[number];
 
-/** A row of `microctl queue list NAME`. */
+/** Its count of failed jobs leaves out the canceled ones. */
+export type Queue = QueueSummary & { readonly canceled: number };
+
+/** A row of the list of jobs. */
 export type Job = Json<
   Pick<
     JobInfo,

@@ -1,7 +1,10 @@
 /** What the tables of the Jobs page share. */
+import { SearchX } from 'lucide-preact';
 import type { ComponentChildren, JSX } from 'preact';
 import { can } from '../../api/session.js';
 import { Badge, type Tone } from '../../components/badge.js';
+import { Panel } from '../../components/panel.js';
+import { Empty } from '../../components/states.js';
 import type { Column } from '../../components/table.js';
 import { capitalize } from '../../format.js';
 import { href } from '../../shell/router.js';
@@ -42,10 +45,27 @@ export function actionsColumn<Row>(render: (row: Row) => ComponentChildren): Col
   return can('jobs:write') ? [{ title: 'Actions', kind: 'actions', render }] : [];
 }
 
-/** The row that the route names, or else the first. */
+/** The row that the route names. Without a name, it is the first. */
 export function selectedOf<Row extends { readonly name: string }>(
   rows: readonly Row[] | undefined,
   name: string | undefined,
 ): Row | undefined {
-  return rows?.find((row) => row.name === name) ?? rows?.[0];
+  return rows?.find((row) => name === undefined || row.name === name);
+}
+
+/** Takes the place of the runs or the jobs if the route names no row of the loaded table. */
+export function UnknownName(props: {
+  readonly kind: string;
+  readonly rows: readonly { readonly name: string }[] | undefined;
+  readonly name: string | undefined;
+}): JSX.Element | null {
+  const { kind, rows, name } = props;
+  if (rows === undefined || name === undefined || selectedOf(rows, name)) return null;
+  return (
+    <Panel title="Not found">
+      <Empty icon={SearchX} title={`There is no ${kind} “${name}”`}>
+        Select one in the table above.
+      </Empty>
+    </Panel>
+  );
 }

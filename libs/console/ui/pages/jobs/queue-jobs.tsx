@@ -1,38 +1,42 @@
 /** The jobs of one queue. */
-import type { JobState, QueueSummary } from '@microcluster/services/queue';
-import { useSignal } from '@preact/signals';
+import type { ListPage } from '@microcluster/nest/lists';
 import { ListTodo } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { openDialog } from '../../components/dialog.js';
 import { Choice } from '../../components/field.js';
+import type { FilterField } from '../../components/list/filters.js';
+import { isNarrowed, List, useList, type ListColumn } from '../../components/list/list.js';
 import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { Empty } from '../../components/states.js';
 import { Time } from '../../components/time.js';
-import { count, formatNumber } from '../../format.js';
-import { CommandButton, useRows } from './commands.js';
+import { capitalize, count, formatNumber } from '../../format.js';
+import { parameters, setParameters } from '../../shell/parameters.js';
+import { CommandButton, REFRESH_MS } from './commands.js';
 import { JobDialog } from './job-dialog.js';
 import {
   JOB_STATES,
-  MAX_JOBS,
   memberText,
   progressText,
+  QUEUE_PATH,
   shortId,
   shownState,
   type Job,
+  type JobState,
+  type Queue,
 } from './job.js';
 import { actionsColumn, State } from './parts.js';
 
-const FILTERS = {
-  all: 'All',
-  delayed: 'Delayed',
-  waiting: 'Waiting',
-  active: 'Active',
-  completed: 'Completed',
-  failed: 'Failed',
-};
+const STATE_OPTIONS = Object.fromEntries(['all', ...JOB_STATES].map((it) => [it, capitalize(it)]));
 
-const columnsOf = (queue: QueueSummary): Column<Job>[] => [
+const FIELDS: readonly FilterField[] = [
+  { name: 'error', label: 'Last error' },
+  { name: 'member', label: 'Member' },
+  { name: 'attempts', label: 'Attempts' },
+  { name: 'progress', label: 'Progress' },
+  { name: 'runAt', label: 'Due', isTime: true },
+];
+
+const columns = (): ListColumn<Job>[] => [
   {
     title: 'Job',
     render: (job) => (
@@ -40,18 +44,27 @@ const columnsOf = (queue: QueueSummary): Column<Job>[] => [
         type="button"
         class="link mono"
         aria-haspopup="dialog"
-        onClick={() => openDialog(<JobDialog queue={queue.name} job={job} />)}
+        onClick={() => openDialog(<JobDialog job={job} />)}
       >
         {shortId(job)}
       </button>
     ),
   },
-  { title: 'State', render: (job) => <State value={shownState(job)} /> },
+  { title: 'State', sortBy: 'state', render: (job) => <State value={shownState(job)} /> },
   { title: 'Progress', render: (job) => excerpt(progressText(job)) },
-  { title: 'Attempts', kind: 'number', render: ({ attempts }) => formatNumber(attempts) },
-  { title: 'Member', render: memberText },
-  { title: 'Due', render: ({ runAt, canceled }) => !canceled && <Time value={runAt} /> },
-  { title: 'Last error', render: ({ error }) => excerpt(error) },
+  {
+    title: 'Attempts',
+    sortBy: 'attempts',
+    kind: 'number',
+    render: ({ attempts }) => formatNumber(attempts),
+  },
+  { title: 'Member', sortBy: 'member', render: memberText },
+  {
+    title: 'Due',
+    sortBy: 'runAt',
+    render: ({ runAt, canceled }) => !canceled && <Time value={runAt} />,
+  },
+  { title: 'Last error', sortBy: 'error', render: ({ error }) => excerpt(error) },
   ...actionsColumn<Job>((job) => <JobActions job={job} />),
 ];
 
@@ -59,38 +72,34 @@ function excerpt(text: string | null): JSX.Element | null {
   return text ? <span class="job-excerpt">{text}</span> : null;
 }
 
-export function QueueJobs({ queue }: { readonly queue: QueueSummary }): JSX.Element {
-  const filter = useSignal<keyof typeof FILTERS>('all');
-  const state = filter.value === 'all' ? undefined : filter.value;
-  const jobs = useRows<Job>(['queue', 'list', queue.name], {
-    limit: String(MAX_JOBS),
-    ...(state !== undefined && { state }),
-  });
-  const states: readonly JobState[] = state === undefined ? JOB_STATES : [state];
-  const total = states.reduce((sum, it) => sum + queue[it], 0);
-  const choice = <Choice label="State" options={FILTERS} selected={filter} />;
+export function QueueJobs({ queue }: { readonly queue: Queue }): JSX.Element {
+  const path = `${QUEUE_PATH}/jobs`;
+  const list = useList<ListPage<Job>>(path, { queue: queue.name }, { everyMs: REFRESH_MS });
+  const state = JOB_STATES.find((it) => it === parameters.value.get('state'));
+  const selected = {
+    get value(): string {
+      return state ?? 'all';
+    },
+    set value(next: string) {
+      setParameters({ state: next === 'all' ? undefined : next, offset: undefined });
+    },
+  };
+  const choice = <Choice label="State" options={STATE_OPTIONS} selected={selected} />;
   return (
     <Panel title={`Jobs of ${queue.name}`} actions={choice}>
-      <Loaded resource={jobs}>
-        {(rows) => (
-          <Table
-            label="Jobs"
-            columns={columnsOf(queue)}
-            rows={rows}
-            rowKey={({ id }) => id}
-            empty={<Empty icon={ListTodo} title={`No ${state ?? 'stored'} jobs`} />}
-          />
-        )}
-      </Loaded>
-      {total > 0 && (
-        <div class="panel-footer">
-          <span class="muted">
-            {total > MAX_JOBS && `The newest ${MAX_JOBS} of `}
-            {count(total, 'job')}
-          </span>
-          <BulkActions queue={queue} state={state} />
-        </div>
-      )}
+      <List<Job, ListPage<Job>>
+        label="Jobs"
+        list={list}
+        columns={columns}
+        fields={FIELDS}
+        rowKey={({ id }) => id}
+        empty={<Empty icon={ListTodo} title={`No ${state ?? 'stored'} jobs`} />}
+        exportPath={`${path}/export`}
+        fileName={`${queue.name}-jobs`}
+      >
+        {/* These actions would also change the jobs that a search leaves out. */}
+        {!isNarrowed(parameters.value) && <BulkActions queue={queue} state={state} />}
+      </List>
     </Panel>
   );
 }
@@ -119,8 +128,7 @@ function JobActions({ job }: { readonly job: Job }): JSX.Element {
           words={['queue', 'cancel', id]}
           danger
         >
-          The job counts as failed, and runs again only if you retry it. A running job ends when its
-          handler stops.
+          The job runs again only if you retry it. A running job ends when its handler stops.
         </CommandButton>
       )}
       {state !== 'active' && (
@@ -133,33 +141,33 @@ function JobActions({ job }: { readonly job: Job }): JSX.Element {
 }
 
 function BulkActions(props: {
-  readonly queue: QueueSummary;
+  readonly queue: Queue;
   readonly state: JobState | undefined;
 }): JSX.Element {
   const { queue, state } = props;
   const { name } = queue;
   return (
-    <div class="actions">
+    <>
       {queue.failed > 0 && (state ?? 'failed') === 'failed' && (
         <CommandButton
           verb="Retry all failed"
           subject={`jobs of ${name}`}
           words={['queue', 'retry', name]}
         >
-          Each failed job waits in the queue again, and gets all its attempts. Canceled jobs are
-          skipped.
+          {`This retries ${count(queue.failed, 'failed job')}. Each waits in the queue again, and gets all its attempts. Canceled jobs are skipped.`}
         </CommandButton>
       )}
-      {state !== undefined && state !== 'active' && (
+      {state !== undefined && state !== 'active' && queue[state] > 0 && (
         <CommandButton
           verb={`Delete all ${state}`}
           subject={`jobs of ${name}`}
           words={['queue', 'clear', name, state]}
+          flags={state === 'failed' ? { keepCanceled: '--keep-canceled' } : {}}
           danger
         >
-          The jobs and their data cannot be recovered.
+          {`This deletes ${count(queue[state], `${state} job`)}. The jobs and their data cannot be recovered.`}
         </CommandButton>
       )}
-    </div>
+    </>
   );
 }

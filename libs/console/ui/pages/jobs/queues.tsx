@@ -1,18 +1,18 @@
 /** The queues, with the number of their jobs in each state. */
-import type { QueueSummary } from '@microcluster/services/queue';
 import { ListTodo } from 'lucide-preact';
 import type { JSX } from 'preact';
+import { useResource } from '../../api/resource.js';
 import { Badge } from '../../components/badge.js';
 import { TablePanel } from '../../components/panel.js';
 import { Empty } from '../../components/states.js';
 import type { Column } from '../../components/table.js';
 import { capitalize, formatDuration, formatNumber } from '../../format.js';
-import { CommandButton, useRows } from './commands.js';
-import { JOB_STATES } from './job.js';
-import { actionsColumn, NameLink, selectedOf, State } from './parts.js';
+import { CommandButton, REFRESH_MS } from './commands.js';
+import { JOB_STATES, QUEUE_PATH, type Queue } from './job.js';
+import { actionsColumn, NameLink, selectedOf, State, UnknownName } from './parts.js';
 import { QueueJobs } from './queue-jobs.js';
 
-const COUNT_COLUMNS = JOB_STATES.map((state): Column<QueueSummary> => ({
+const COUNT_COLUMNS = JOB_STATES.map((state): Column<Queue> => ({
   title: capitalize(state),
   kind: 'number',
   render: (queue) =>
@@ -24,9 +24,9 @@ const COUNT_COLUMNS = JOB_STATES.map((state): Column<QueueSummary> => ({
 }));
 
 export function Queues(props: { readonly name: string | undefined }): JSX.Element {
-  const queues = useRows<QueueSummary>(['queue', 'list']);
+  const queues = useResource<Queue[]>(`${QUEUE_PATH}/queues`, { everyMs: REFRESH_MS });
   const selected = selectedOf(queues.data, props.name);
-  const columns: Column<QueueSummary>[] = [
+  const columns: Column<Queue>[] = [
     {
       title: 'Name',
       render: ({ name, longestWaitMs }) => (
@@ -38,7 +38,7 @@ export function Queues(props: { readonly name: string | undefined }): JSX.Elemen
     },
     { title: 'State', render: ({ paused }) => <State value={paused ? 'paused' : 'active'} /> },
     ...COUNT_COLUMNS,
-    ...actionsColumn<QueueSummary>(({ name, paused }) =>
+    ...actionsColumn<Queue>(({ name, paused }) =>
       paused ? (
         <CommandButton verb="Resume" subject={name} words={['queue', 'resume', name]}>
           The members start waiting jobs again.
@@ -67,6 +67,7 @@ export function Queues(props: { readonly name: string | undefined }): JSX.Elemen
         empty={empty}
       />
       {selected !== undefined && <QueueJobs key={selected.name} queue={selected} />}
+      <UnknownName kind="queue" rows={queues.data} name={props.name} />
     </>
   );
 }

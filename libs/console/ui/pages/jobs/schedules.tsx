@@ -9,7 +9,7 @@ import { Missing, Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatDuration } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
-import { actionsColumn, NameLink, selectedOf, State } from './parts.js';
+import { actionsColumn, NameLink, selectedOf, State, UnknownName } from './parts.js';
 
 const MAX_RUNS = 20;
 /** The doctor's tolerance for the clocks of successive leaders. */
@@ -86,6 +86,7 @@ export function Schedules(props: { readonly name: string | undefined }): JSX.Ele
         empty={empty}
       />
       {selected !== undefined && <Runs name={selected} />}
+      <UnknownName kind="schedule" rows={schedules.data} name={props.name} />
     </>
   );
 }

@@ -1,0 +1,243 @@
+/** The search, filters, order, export and row actions of each form of `list()`, and columns with `select: false`. */
+import { DqliteDataSource } from '@microcluster/dqlite';
+import { MicroclusterModule } from '@microcluster/nest';
+import { inject, Test } from '@microcluster/testing';
+import { EntitySchema, Not } from 'typeorm';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { DataRoutes } from '../data/data.routes.js';
+import { ConsoleAction, ConsolePage } from './decorators.js';
+import { PagesModule } from './pages.module.js';
+
+const COUNT = 8_100;
+const Site = new EntitySchema({
+  name: 'sites',
+  columns: {
+    id: { type: 'integer', primary: true },
+    signingKey: { type: 'text', name: 'signing_key', select: false },
+  },
+});
+const Device = new EntitySchema({
+  name: 'devices',
+  columns: {
+    id: { type: 'integer', primary: true },
+    name: { type: 'text' },
+    online: { type: 'boolean' },
+    size: { type: 'integer' },
+    seenAt: { type: 'datetime', name: 'seen_at' },
+    token: { type: 'text', select: false },
+  },
+  relations: { site: { type: 'many-to-one', target: 'sites' } },
+});
+const SCHEMA = [
+  `CREATE TABLE sites (id INTEGER PRIMARY KEY, twice AS (id * 2), signing_key TEXT, start AS (substr(signing_key, 1, 6)))`,
+  `INSERT INTO sites VALUES (1, 'secret-key')`,
+  'CREATE INDEX by_key ON sites (signing_key)',
+  'CREATE VIEW renamed AS SELECT id, signing_key AS other FROM sites',
+  'CREATE VIEW only_keys AS SELECT signing_key FROM renamed, sites',
+  `CREATE TABLE devices (id INTEGER PRIMARY KEY, name TEXT, online BOOLEAN, size INTEGER, seen_at DATETIME, token TEXT,
+     siteId INTEGER)`,
+];
+const FILL = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${COUNT})
+  INSERT INTO devices SELECT i, iif(i = 7, 'Zürich', 'device-' || i), i = 9, iif(i = 11, 1536, 0),
+    strftime('%Y-%m-%d %H:%M:%f', '2030-01-01', i || ' minutes'), 'secret-' || i, 1 FROM n`;
+const COLUMNS = {
+  id: { type: 'number' },
+  name: { sortable: true, filterable: true },
+  online: {},
+  size: { type: 'bytes' },
+  seenAt: {},
+};
+
+let list;
+
+class Page {
+  list(query) {
+    return list(query);
+  }
+
+  @ConsoleAction('Revoke')
+  revoke({ row }) {
+    return `Revoked ${row.name}`;
+  }
+}
+@ConsolePage('Named', { columns: COLUMNS })
+class NamedPage extends Page {}
+@ConsolePage('Plain')
+class PlainPage extends Page {}
+@ConsolePage('Tokens', { columns: ['id', 'token'] })
+class TokensPage extends Page {}
+
+describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
+  let app;
+  let database;
+  let repository;
+
+  beforeAll(async () => {
+    const createTables = async (sql) => {
+      for (const statement of SCHEMA) await sql.execute(statement);
+    };
+    const root = MicroclusterModule.forRoot({
+      stateDir: 'unused',
+      version: '1.0.0',
+      entities: [Site, Device],
+      migrations: [createTables],
+      typeorm: portedFrom ? { portedFrom } : {},
+    });
+    const module = await Test.createTestingModule(
+      { imports: [root, PagesModule], providers: [NamedPage, PlainPage, TokensPage, DataRoutes] },
+      { bootstrap: true },
+    ).compile();
+    app = await module.createNestApplication({ logger: false }).init();
+    database = app.get(DqliteDataSource);
+    repository = database.getRepository(Device);
+  });
+  afterAll(() => app.close());
+  beforeEach(async () => {
+    await database.query('DELETE FROM devices');
+    await database.query(FILL);
+  });
+
+  const send = (path, payload?) =>
+    inject(app, {
+      url: `/core/features/console/${path}`,
+      actor: { scopes: ['admin'] },
+      ...(payload && { method: 'POST', payload }),
+    });
+  const get = async (path, payload?) => {
+    const { metadata, error } = (await send(path, payload)).json();
+    return error || metadata;
+  };
+  const keys = async (query) => (await get(`pages/named?${query}`)).rows.map(({ key }) => key);
+  const exported = async (path) => (await send(`${path}&format=json`)).json();
+  const revoke = (key) => get('pages/named/actions/revoke', { key });
+
+  const FORMS = {
+    'a repository': () => ({ repository }),
+    'an array': () => repository.find({ order: { id: 'ASC' } }),
+  };
+
+  it.each(portedFrom ? ['a repository'] : Object.keys(FORMS))(
+    'searches what %s shows, and filters, sorts and exports it',
+    async (form) => {
+      const rows = await FORMS[form]();
+      list = () => rows;
+
+      expect(await keys('search=8,005')).toEqual(['8005']);
+      expect(await keys('search=yes')).toEqual(['9']);
+      expect(await keys('search=1.5 KiB')).toEqual(['11']);
+      expect(await keys('search=Z%C3%9CRICH')).toEqual(['7']);
+      expect(await keys('search=secret')).toEqual([]);
+      expect(await keys('min.id=9&max.seenAt=2030-01-01T00:11&is.online=No')).toEqual(['10', '11']);
+      expect((await keys('sort=name&order=desc'))[0]).toBe('7');
+      expect(await get('pages/named?sort=seenAt&order=desc&offset=8099')).toMatchObject({
+        rows: [{ cells: [1, 'device-1', false, 0, '2030-01-01T00:01:00.000Z'] }],
+        total: COUNT,
+      });
+      expect(await get('pages/named?min.token=s')).toContain('There is no column "token"');
+
+      const all = await exported('pages/named/export?sort=id&order=desc&min.id=2&offset=50');
+      expect(all.map(({ id }) => id)).toEqual(
+        Array.from({ length: COUNT - 1 }, (_, at) => COUNT - at),
+      );
+      expect(Object.keys(all[0])).toEqual(Object.keys(COLUMNS));
+    },
+  );
+
+  it("applies a repository's condition to the table, the export and the actions", async () => {
+    const where = [{ id: 1 }, { id: 9 }, { name: 'Zürich', online: Not(true) }];
+    list = () => ({ repository, where, order: { seenAt: 'DESC' } });
+
+    expect(await get('pages/named')).toMatchObject({ total: 3 });
+    expect(await keys('search=device')).toEqual(['9', '1']);
+    expect(await exported('pages/named/export?')).toHaveLength(3);
+    expect(await revoke('7')).toEqual({ message: 'Revoked Zürich' });
+    expect(await revoke('8')).toBe('"8" no longer exists');
+  });
+
+  it('shows a column with select: false only on a page that names it', async () => {
+    const withSite = (rows) => rows.map((row) => ({ ...row, site: { signingKey: 'secret' } }));
+    for (const rows of [
+      { repository, relations: { site: true } },
+      await database.query('SELECT devices.*, signing_key FROM devices, sites LIMIT 1'),
+      withSite(await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getMany()),
+    ]) {
+      list = () => rows;
+      for (const path of ['plain', 'plain/details?key=1', 'plain/export?format=csv&max.id=1']) {
+        const { body } = await send(`pages/${path}`);
+        expect(body).toContain('device-1');
+        expect(body).not.toContain('secret');
+      }
+    }
+
+    list = () => ({ repository });
+    expect((await get('pages/tokens')).rows[0].cells).toEqual([1, 'secret-1']);
+  });
+
+  it('hides such a column on the page Data, also in views and generated columns', async () => {
+    expect(await get('tables/rows?table=sites')).toMatchObject({
+      columns: ['id', 'twice'],
+      hidden: ['signing_key', 'start'],
+    });
+    expect(await get('tables/rows?table=renamed')).toMatchObject({ hidden: ['other'] });
+    expect(await get('tables/rows?table=only_keys')).toContain('select: false');
+    expect(await get('tables/rows?table=sites&search=secret')).toMatchObject({ total: 0 });
+    expect(await get('tables/rows?table=sites&sort=signing_key')).toContain('no column');
+    expect(await get('tables/row?table=sites')).toMatchObject({ values: { length: 2 } });
+    expect(await exported('tables/export?table=sites')).toEqual([{ id: 1, twice: 2 }]);
+  });
+
+  describe.runIf(portedFrom === undefined)('a page that pages in its own query', () => {
+    const page = async ({ offset, limit }) => ({
+      rows: await database.query(
+        'SELECT id, name FROM devices ORDER BY seen_at DESC LIMIT ? OFFSET ?',
+        [limit, offset],
+      ),
+      total: await repository.count(),
+    });
+
+    it('finds the row of an action on any page, and is told its key', async () => {
+      const asked = [];
+      list = (query) => {
+        asked.push(query.key);
+        return page(query);
+      };
+
+      expect(await revoke('7')).toEqual({ message: 'Revoked Zürich' });
+      expect(new Set(asked)).toEqual(new Set(['7']));
+      expect(await revoke('0')).toBe('"0" no longer exists');
+    });
+
+    it('gets only the sorts and filters that its columns declare', async () => {
+      const calls = [];
+      list = ({ sort, filters }) => {
+        calls.push({ sort, filters });
+        return { rows: [], total: 0 };
+      };
+
+      await get('pages/named?sort=name&is.name=a');
+      expect(await get('pages/named?sort=id&is.size=1')).toContain('There is no column');
+
+      expect(calls).toEqual([
+        {
+          sort: { column: 'name', order: 'asc' },
+          filters: [{ column: 'name', operator: 'is', value: 'a' }],
+        },
+        { sort: undefined, filters: [] },
+      ]);
+    });
+
+    it.each([
+      ['move to the front', `UPDATE devices SET seen_at = '2040-01-01' WHERE id <= 60`],
+      ['are deleted', 'DELETE FROM devices WHERE id > 8000'],
+    ])('exports each row once while rows %s', async (_, change) => {
+      list = async (query) => {
+        if (query.offset > 0) await database.query(change);
+        return page(query);
+      };
+
+      const ids = (await exported('pages/named/export?')).map(({ id }) => id);
+
+      expect([ids.length, new Set(ids).size]).toEqual([COUNT, COUNT]);
+    });
+  });
+});
