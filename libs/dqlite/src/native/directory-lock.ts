@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DqliteError, errorMessage } from '../errors/index.js';
 import { libc } from './libc.js';
 
-/** Not `dqlite-lock`: libdqlite locks that one itself (dqlite-protocol.md, "Server versions"). */
+/** Not `dqlite-lock`: libdqlite locks that one itself (dqlite-protocol.md, "Files of a node"). */
 const LOCK_FILE = 'node.lock';
 /** `LOCK_EX | LOCK_NB`, on Linux and macOS. Their error numbers differ. */
 const LOCK_EX_NB = 2 | 4;
