@@ -19,7 +19,7 @@ export const root = dirname(import.meta.dirname);
 /** The expected content of each generated file, by path. */
 export async function referencePages() {
   const pages = {
-    'docs/contributing/design-notes.md': await designNotesPage(root),
+    'docs/contributing/design-notes.md': designNotesPage(root),
     'docs/microctl.md': await commandsPage(root),
     'docs/reference/daemon-args.md': await daemonArgsPage(root),
     'docs/reference/errors.md': await errorsPage(root),
