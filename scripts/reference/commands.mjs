@@ -39,8 +39,8 @@ Libraries add commands such as [\`jobs\`](services/schedule.md#operate), [\`queu
 - \`sql .dump\` and \`sql .schema\` print the database as SQL, and \`sql -\` reads standard input.
 - \`sql\` prints values as they are stored. A blob appears as \`X'00FF'\`, and a control character as \`\\x00\`.
 - Run \`formation reset\` only if the former cluster is gone.
-- In \`backups list\`, \`OWNER\` is the cluster's ID in S3, and the member's in a directory. Without a location, it prints a warning for each member or destination that it cannot list. It fails if that is S3 or this member's directory.
-- \`restore\`, \`backups verify\` and \`backups download\` accept every location that \`backups list\` prints. Without credentials for S3, they read the daemon's destination through the daemon. \`microctl\` decrypts the backup itself.
+- In \`backups list\`, \`OWNER\` is the cluster's ID in S3, and the member's in a directory.
+- \`restore\`, \`backups verify\` and \`backups download\` accept every location that \`backups list\` prints. Without credentials for S3, they read the daemon's destination through the daemon.
 - Without a location, \`--latest\` uses S3, or else the member's directory, or else the automatic backups of all members. It never chooses a backup from before a restore.
 - \`backups set\` and \`backups test\` take the access key from \`--credentials-file\`, or else from \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`. Otherwise they keep the stored key, or prompt for one if the endpoint is new.
 - \`update FILE\` is short for \`update install FILE\`. It exits with 0 only after all members run the release. After Ctrl-C, a started update continues.
