@@ -102,6 +102,25 @@ await served('files', async (url) => {
   console.log(
     `logo: ${response.status} ${response.headers.get('content-type')} ${await response.text()}`,
   );
+
+  for (const [label, name, type] of [
+    ['longest name', 'é'.repeat(1_024 - 'logos/'.length), 'text/plain'],
+    ['too long for a key', 'a'.repeat(1_024), 'text/plain'],
+    ['special characters', '../a/"b" \'c\' 100%?#;+\\ 报告 😀.txt', 'text/plain'],
+    ['line break', 'a\r\nSet-Cookie: b', 'text/plain'],
+    ['empty type', 'b', ''],
+    ['no type', 'c', undefined],
+    ['type with a tab', 'd', 'text/plain\t;\tcharset=utf-8'],
+    ['invalid type', 'e', 'text'],
+  ]) {
+    const file = `${url}/logos/${encodeURIComponent(name)}`;
+    const headers = type === undefined ? {} : { 'content-type': type };
+    const upload = await fetch(file, { method: 'PUT', headers, body: Buffer.from(name) });
+    const { key, code = upload.status } = await upload.json();
+    const download = await fetch(file);
+    const isIntact = (await download.text()) === name && key === `logos/${name}`;
+    console.log(`${label}: ${isIntact ? download.headers.get('content-type') : code}`);
+  }
 });
 
 await served('throttler', async (url) => {

@@ -13,7 +13,7 @@ export interface ClusterFilesOptions {
 }
 
 export interface PutFileOptions {
-  /** Default: `application/octet-stream`. */
+  /** Default: `application/octet-stream`, which also replaces an empty string. */
   readonly contentType?: string | undefined;
   /** The size, if it is known. A file that is too large is then rejected before it is read, and a shorter one too. */
   readonly size?: number | undefined;
@@ -84,15 +84,20 @@ export const conditionsSchema = z
   )
   .default({});
 
-export const putOptionsSchema = z.strictObject({
-  // Validate the type, because it becomes a response header.
-  contentType: z
+/** Validates the type, because it becomes a response header. Clients send an empty type for a file that has none. */
+const contentTypeSchema = z.preprocess(
+  (type) => (type === '' ? undefined : type),
+  z
     .string('must be a media type such as image/png')
     .regex(
-      /^[\w!#$&^.+-]{1,127}\/[\w!#$&^.+-]{1,127}(?: *;[ -~]{0,200})?$/,
+      /^[\w!#$&^.+-]{1,127}\/[\w!#$&^.+-]{1,127}(?:[ \t]*;[\t -~]{0,200})?$/,
       'must be a media type such as image/png',
     )
     .default('application/octet-stream'),
+);
+
+export const putOptionsSchema = z.strictObject({
+  contentType: contentTypeSchema,
   size: offsetSchema.optional(),
   conditions: conditionsSchema,
   signal: signalSchema,

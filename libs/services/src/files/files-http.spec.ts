@@ -122,6 +122,13 @@ it('serves a file with an ETag and ranges', async () => {
   expect((await request('missing')).status).toBe(404);
 });
 
+it('accepts the longest key in a path', async () => {
+  const { request } = await serve();
+  const key = 'é'.repeat(1_024);
+  expect((await request(key, { method: 'PUT', body: CONTENT })).status).toBe(200);
+  expect(await (await request(key)).text()).toBe(CONTENT);
+});
+
 it('responds with 413 to an upload that is too large', async () => {
   const { request } = await serve();
   const response = await request('b', { method: 'PUT', body: Buffer.alloc(500_000) });
@@ -130,13 +137,13 @@ it('responds with 413 to an upload that is too large', async () => {
 
 it('stores a body of any type byte for byte', async () => {
   const { request } = await serve();
-  for (const type of [...PARSED_TYPES, 'image/png', undefined]) {
+  for (const type of [...PARSED_TYPES, 'image/png', '', undefined]) {
     for (const bytes of [Buffer.from('\xEF\xBB\xBF{ a+%\r\n\xFF', 'latin1'), Buffer.alloc(0)]) {
       for (const body of [bytes, new Blob([bytes]).stream()]) {
-        const headers = type && { 'content-type': type };
+        const headers = type === undefined ? {} : { 'content-type': type };
         expect((await request('a', { method: 'PUT', body, headers })).status).toBe(200);
         const response = await request('a');
-        expect(response.headers.get('content-type')).toBe(type ?? 'application/octet-stream');
+        expect(response.headers.get('content-type')).toBe(type || 'application/octet-stream');
         expect(Buffer.from(await response.arrayBuffer())).toEqual(bytes);
       }
     }
