@@ -17,9 +17,12 @@ interface Instruction {
 const OPENS_TREE = new Set(['OpenRead', 'ReopenIdx']);
 const OPENS_VIRTUAL_TABLE = 'VOpen';
 const READS_COLUMN = 'Column';
-/** The columns of a table and of its indexes, in their stored order. A virtual generated column is not stored. */
+/**
+ * The columns of a table and of its indexes, in their stored order. An expression has no name, and a virtual generated
+ * column is not stored.
+ */
 const STORED_COLUMNS = `SELECT rootpage, seqno AS position, info.name AS name
-    FROM sqlite_master AS tree, pragma_index_xinfo(tree.name) AS info WHERE tbl_name = ? COLLATE NOCASE AND info.name IS NOT NULL
+    FROM sqlite_master AS tree, pragma_index_xinfo(tree.name) AS info WHERE tbl_name = ? COLLATE NOCASE AND cid <> -1
   UNION ALL SELECT rootpage, row_number() OVER (ORDER BY cid) - 1, info.name
     FROM sqlite_master AS tree, pragma_table_xinfo(tree.name) AS info
     WHERE tree.name = ? COLLATE NOCASE AND hidden <> 2 AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(tree.name))`;
@@ -98,13 +101,14 @@ export class Catalog {
     return hidden;
   }
 
-  /** The root page and the position of each hidden column, in its table and in each index. */
+  /** The root page and the position of each hidden column, and of each indexed expression of its table. */
   private async hiddenPlaces(): Promise<Set<string>> {
     const places = new Set<string>();
     for (const table of this.hidden.tables) {
-      type Stored = { rootpage: number; position: number; name: string };
+      type Stored = { rootpage: number; position: number; name: string | null };
       for (const it of await this.inspect<Stored>(STORED_COLUMNS, [table, table])) {
-        if (this.hidden.has(table, it.name)) places.add(`${it.rootpage}:${it.position}`);
+        if (it.name === null || this.hidden.has(table, it.name))
+          places.add(`${it.rootpage}:${it.position}`);
       }
     }
     return places;

@@ -1,12 +1,12 @@
 /** Calls the methods of one `@ConsolePage()` provider, and turns their results into responses. */
 import type { ListExport, ListQuery } from '@microcluster/nest/lists';
 import { ConflictException } from '@nestjs/common';
-import type { IsHidden } from '../hidden-columns.js';
+import type { HiddenProperties } from '../hidden-columns.js';
 import { columnsOf, describeColumn, isRow, MAX_COLUMNS, shorten } from './cells.js';
 import type { ActionDeclaration, PageDeclaration } from './declaration.js';
 import type { ConsoleContext, ConsolePageProvider } from './decorators.js';
 import type { Input } from './input.js';
-import { PageRows, type View } from './page-rows.js';
+import { PageRows } from './page-rows.js';
 import type {
   ActionResult,
   FieldValue,
@@ -26,9 +26,9 @@ export class ApplicationPage {
   constructor(
     readonly declaration: PageDeclaration,
     private readonly provider: ConsolePageProvider,
-    private readonly isHidden: IsHidden,
+    private readonly hidden: HiddenProperties,
   ) {
-    this.rows = new PageRows(declaration, provider, isHidden);
+    this.rows = new PageRows(declaration, provider, hidden);
   }
 
   async table(query: ListQuery, context: ConsoleContext): Promise<PageTable> {
@@ -53,12 +53,12 @@ export class ApplicationPage {
     return this.rows.export(query, context);
   }
 
-  async details(key: string, view: View, context: ConsoleContext): Promise<RowDetails> {
+  async details(key: string, view: ListQuery, context: ConsoleContext): Promise<RowDetails> {
     const row = await this.rows.find(key, view, context);
     const extra: unknown = (await this.provider.details?.(row, context)) ?? {};
     if (!isRow(extra)) throw this.rows.misuse('details() must return an object');
-    const own = this.declaration.columns ?? columnsOf([row], this.isHidden);
-    const added = columnsOf([extra], this.isHidden).filter(
+    const own = this.declaration.columns ?? columnsOf([row], this.hidden);
+    const added = columnsOf([extra], this.hidden).filter(
       ({ name }) => !own.some((it) => it.name === name),
     );
     const sourceOf = (name: string) => (Object.hasOwn(extra, name) ? extra : row);
@@ -73,7 +73,7 @@ export class ApplicationPage {
   async rowFor(
     action: ActionDeclaration,
     key: string,
-    view: View,
+    view: ListQuery,
     context: ConsoleContext,
   ): Promise<object> {
     const row = await this.rows.find(key, view, context);
@@ -87,7 +87,7 @@ export class ApplicationPage {
   async prefilledValues(
     action: ActionDeclaration,
     key: string,
-    view: View,
+    view: ListQuery,
     context: ConsoleContext,
   ): Promise<PrefilledValues> {
     const row = await this.rowFor(action, key, view, context);

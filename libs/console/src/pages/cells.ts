@@ -1,6 +1,6 @@
 /** Turns the values that an application returns into cells of bounded size. */
 import type { ExportValue } from '@microcluster/nest/lists';
-import type { IsHidden } from '../hidden-columns.js';
+import type { HiddenProperties } from '../hidden-columns.js';
 import type { Cell, ColumnType, PageColumn, StatusTone } from './pages.types.js';
 
 /** A column whose type may depend on the values. */
@@ -14,6 +14,9 @@ export interface Column {
   readonly filterable?: boolean | undefined;
 }
 
+/** Whether a property of an object within a value must not be shown. */
+export type IsHidden = HiddenProperties['hasProperty'];
+
 export const MAX_COLUMNS = 50;
 
 export function isRow(value: unknown): value is object {
@@ -21,14 +24,20 @@ export function isRow(value: unknown): value is object {
 }
 
 export function valueOf(row: object, name: string): unknown {
-  return Reflect.get(row, name);
+  if (name in row) return Reflect.get(row, name);
+  // The column of an embedded entity has a path.
+  return name
+    .split('.')
+    .reduce<unknown>((it, part) => (isRow(it) ? Reflect.get(it, part) : undefined), row);
 }
 
 /** One column for each property of the rows that is not hidden, in the order of their first appearance. */
-export function columnsOf(rows: readonly object[], isHidden: IsHidden): Column[] {
+export function columnsOf(rows: readonly object[], hidden: HiddenProperties): Column[] {
   const names = new Set(rows.flatMap((row) => Object.keys(row)));
   return [...names]
-    .filter((name) => !rows.some((row) => Object.hasOwn(row, name) && isHidden(row, name)))
+    .filter(
+      (name) => !rows.some((row) => Object.hasOwn(row, name) && hidden.hasProperty(row, name)),
+    )
     .slice(0, MAX_COLUMNS)
     .map((name) => ({ name }));
 }
@@ -46,7 +55,7 @@ export function labelOf(name: string): string {
   const words = name
     .slice(0, 100)
     .replaceAll(/(\p{Ll}|\d)(\p{Lu})/gu, '$1 $2')
-    .split(/[\s_-]+/)
+    .split(/[\s_.-]+/)
     .map((word) => (/^\p{Lu}{2}/u.test(word) ? word : word.toLowerCase()))
     .map((word) => (/^(?:id|ip|url|uuid)$/.test(word) ? word.toUpperCase() : word));
   return words
@@ -105,7 +114,7 @@ function textOf(value: unknown, isHidden: IsHidden): string {
 function jsonOf(root: unknown, isHidden: IsHidden): string | undefined {
   try {
     return JSON.stringify(root, function (this: object, name: string, value: unknown): unknown {
-      if (isHidden(this, name)) return undefined;
+      if (isHidden(this, name)) return value === undefined ? value : '(hidden)';
       if (value instanceof Map) return Object.fromEntries(value);
       if (value instanceof Set) return [...value];
       return typeof value === 'bigint' ? String(value) : value;

@@ -18,7 +18,10 @@ export interface ConsoleColumn {
   readonly tones?: Readonly<Record<string, StatusTone>>;
   /** Shows the property in the row's details, but not in the table. */
   readonly detailsOnly?: boolean;
-  /** Whether users can sort by the column. Default: `true`, unless `list()` returns `{ rows, total }`. */
+  /**
+   * Whether users can sort by the column. Default: `true`, except for a repository's column with a transformer, and if
+   * `list()` returns `{ rows, total }`.
+   */
   readonly sortable?: boolean;
   /** Whether users can filter by the column. It has the same default as `sortable`. */
   readonly filterable?: boolean;
@@ -56,7 +59,7 @@ export interface ConsoleQuery extends ConsoleContext, ListQuery {
 /** The entities of a repository. The database searches, filters, sorts and pages them. */
 export interface ConsoleRepositoryRows<Row extends ObjectLiteral = ObjectLiteral> {
   readonly repository: Repository<Row>;
-  /** Restricts the rows, also for details, actions and exports. */
+  /** Restricts the rows, also for details, actions and exports. An empty array matches no row. */
   readonly where?: FindOptionsWhere<Row> | FindOptionsWhere<Row>[];
   /** The order until the user sorts by a column. */
   readonly order?: { readonly [Property in keyof Row]?: 'ASC' | 'DESC' };

@@ -25,6 +25,12 @@ const Device = new EntitySchema({
     size: { type: 'integer' },
     seenAt: { type: 'datetime', name: 'seen_at' },
     token: { type: 'text', select: false },
+    settings: { type: 'simple-json', nullable: true },
+    price: {
+      type: 'integer',
+      nullable: true,
+      transformer: { to: (it) => it * 100, from: (it) => it / 100 },
+    },
   },
   relations: { site: { type: 'many-to-one', target: 'sites' } },
 });
@@ -33,12 +39,14 @@ const SCHEMA = [
   `INSERT INTO sites VALUES (1, 'secret-key')`,
   'CREATE INDEX by_key ON sites (signing_key)',
   'CREATE VIEW renamed AS SELECT id, signing_key AS other FROM sites',
+  'CREATE INDEX by_lower_key ON sites (lower(signing_key))',
+  'CREATE VIEW lowered AS SELECT lower(signing_key) AS other FROM sites ORDER BY 1',
   'CREATE VIEW only_keys AS SELECT signing_key FROM renamed, sites',
   `CREATE TABLE devices (id INTEGER PRIMARY KEY, name TEXT, online BOOLEAN, size INTEGER, seen_at DATETIME, token TEXT,
-     siteId INTEGER)`,
+     siteId INTEGER, settings TEXT DEFAULT '{"token":"public"}', price INTEGER)`,
 ];
 const FILL = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${COUNT})
-  INSERT INTO devices SELECT i, iif(i = 7, 'Zürich', 'device-' || i), i = 9, iif(i = 11, 1536, 0),
+  INSERT INTO devices (id, name, online, size, seen_at, token, siteId) SELECT i, iif(i = 7, 'Zürich', 'device-' || i), i = 9, iif(i = 11, 1536, 0),
     strftime('%Y-%m-%d %H:%M:%f', '2030-01-01', i || ' minutes'), 'secret-' || i, 1 FROM n`;
 const COLUMNS = {
   id: { type: 'number' },
@@ -152,6 +160,19 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
     expect(await exported('pages/named/export?')).toHaveLength(3);
     expect(await revoke('7')).toEqual({ message: 'Revoked Zürich' });
     expect(await revoke('8')).toBe('"8" no longer exists');
+
+    list = () => ({ repository, where: [] });
+    expect(await keys('')).toEqual([]);
+    expect(await revoke('7')).toBe('"7" no longer exists');
+  });
+
+  it("shows a repository's relations and JSON, and does not filter transformed values", async () => {
+    list = () => ({ repository, where: { id: 1 }, relations: { site: true } });
+
+    expect(await exported('pages/plain/export?')).toMatchObject([
+      { settings: { token: 'public' }, site: { id: 1 } },
+    ]);
+    expect(await get('pages/plain?min.price=1')).toContain('There is no column "price"');
   });
 
   it('shows a column with select: false only on a page that names it', async () => {
@@ -159,6 +180,9 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
     for (const rows of [
       { repository, relations: { site: true } },
       await database.query('SELECT devices.*, signing_key FROM devices, sites LIMIT 1'),
+      (await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getRawMany()).map(
+        (row) => ({ ...row, id: 1 }),
+      ),
       withSite(await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getMany()),
     ]) {
       list = () => rows;
@@ -180,13 +204,16 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
     });
     expect(await get('tables/rows?table=renamed')).toMatchObject({ hidden: ['other'] });
     expect(await get('tables/rows?table=only_keys')).toContain('select: false');
+    expect(await get('tables/rows?table=lowered')).toContain('select: false');
     expect(await get('tables/rows?table=sites&search=secret')).toMatchObject({ total: 0 });
     expect(await get('tables/rows?table=sites&sort=signing_key')).toContain('no column');
     expect(await get('tables/row?table=sites')).toMatchObject({ values: { length: 2 } });
     expect(await exported('tables/export?table=sites')).toEqual([{ id: 1, twice: 2 }]);
   });
 
-  describe.runIf(portedFrom === undefined)('a page that pages in its own query', () => {
+  if (portedFrom) return;
+
+  describe('a page that pages in its own query', () => {
     const page = async ({ offset, limit }) => ({
       rows: await database.query(
         'SELECT id, name FROM devices ORDER BY seen_at DESC LIMIT ? OFFSET ?',
@@ -224,6 +251,26 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
         },
         { sort: undefined, filters: [] },
       ]);
+    });
+
+    it('exports pages that have numbers and a size limit, and fails if rows are missing', async () => {
+      const byNumber = ({ offset, limit }) => {
+        const size = Math.min(limit, 3_000);
+        return page({ offset: Math.floor(offset / limit) * size, limit: size });
+      };
+      list = byNumber;
+      expect(await exported('pages/named/export?')).toHaveLength(COUNT);
+
+      list = async () => ({ ...(await page({ offset: 0, limit: 60 })), total: 100 });
+      expect(await get('pages/named/export?format=csv')).toContain('only 60 of 100 rows');
+    });
+
+    it('looks for the row of an action with the filters that the user has set', async () => {
+      list = ({ filters }) => ({ rows: [{ id: 3, name: filters[0]?.value ?? 'first' }], total: 2 });
+
+      expect(await get('pages/named/actions/revoke?is.name=second', { key: '3' })).toEqual({
+        message: 'Revoked second',
+      });
     });
 
     it.each([

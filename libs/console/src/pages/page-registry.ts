@@ -3,7 +3,7 @@ import { DqliteDataSource } from '@microcluster/dqlite';
 import { ScopeCatalog } from '@microcluster/nest';
 import { Injectable, NotFoundException, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService } from '@nestjs/core';
-import { HiddenColumns, type IsHidden } from '../hidden-columns.js';
+import { HiddenColumns, type HiddenProperties } from '../hidden-columns.js';
 import { ApplicationPage } from './application-page.js';
 import { mistake, parsePage } from './declaration.js';
 import { declaredActionsOf, declaredPageOf, type ConsolePageProvider } from './decorators.js';
@@ -74,13 +74,18 @@ export class PageRegistry implements OnModuleInit {
     for (const action of actions) {
       this.scopes.requireDeclared(action.scope, `@ConsoleAction() on ${className}.${action.id}()`);
     }
-    const page = new ApplicationPage(declaration, provider as ConsolePageProvider, this.isHidden);
+    const page = new ApplicationPage(declaration, provider as ConsolePageProvider, this.properties);
     this.byId.set(id, page);
   }
 
-  private readonly isHidden: IsHidden = (holder, property) => {
+  private readonly properties: HiddenProperties = {
+    hasProperty: (holder, property) => this.hiddenColumns().hasProperty(holder, property),
+    isStoredValue: (property) => this.hiddenColumns().isStoredValue(property),
+  };
+
+  private hiddenColumns(): HiddenColumns {
     const entities = this.dataSource.entityMetadatas;
     if (this.hidden?.entities !== entities) this.hidden = new HiddenColumns(entities);
-    return this.hidden.hasProperty(holder, property);
-  };
+    return this.hidden;
+  }
 }

@@ -49,17 +49,13 @@ export interface PageTimeouts {
 const MAX_MESSAGE_LENGTH = 1_000;
 const EXPORT_MS = 60 * 60_000;
 
-const viewSchema = z.object({
-  search: z.string().trim().max(200).default(''),
-  offset: z.coerce.number().int().min(0).default(0),
-});
 const keySchema = z.string().max(MAX_KEY_LENGTH);
-const detailsSchema = viewSchema.extend({ key: keySchema });
+const detailsSchema = z.object({ key: keySchema });
 const fileSchema = z.object({
   name: z.string().max(255),
   content: z.string().regex(/^[\w+/]*={0,2}$/),
 });
-const actionSchema = viewSchema.extend({
+const actionSchema = z.object({
   key: keySchema.optional(),
   input: z
     .record(
@@ -113,7 +109,8 @@ export class PageRoutes {
   @ManagementRoute('GET', 'console/pages/{page}/details', { scope: 'authenticated' })
   details(request: ManagementRequest): Promise<RowDetails> {
     const page = this.pageOf(request);
-    const { key, ...view } = parse(detailsSchema, Object.fromEntries(request.query));
+    const { key } = parse(detailsSchema, Object.fromEntries(request.query));
+    const view = parseListQuery(request.query);
     return this.read(page, request, (context) => page.details(key, view, context));
   }
 
@@ -122,7 +119,8 @@ export class PageRoutes {
   prefilledValues(request: ManagementRequest): Promise<PrefilledValues> {
     const page = this.pageOf(request);
     const action = actionOf(page, request);
-    const { key, ...view } = parse(detailsSchema, Object.fromEntries(request.query));
+    const { key } = parse(detailsSchema, Object.fromEntries(request.query));
+    const view = parseListQuery(request.query);
     return this.read(page, request, (context) => page.prefilledValues(action, key, view, context));
   }
 
@@ -133,13 +131,14 @@ export class PageRoutes {
   })
   async run(request: ManagementRequest): Promise<ActionResult> {
     const { params, actor } = request;
-    const { key, input: given, ...view } = parse(actionSchema, request.body ?? {});
+    const { key, input: given } = parse(actionSchema, request.body ?? {});
     request.audit({ action: `page.${params['page']}.${params['action']}`, target: key ?? '' });
     const page = this.pageOf(request);
     const action = actionOf(page, request);
     if ((action.on === 'row') !== (key !== undefined)) {
       throw new BadRequestException('A row action needs a key, and a page action takes none');
     }
+    const view = parseListQuery(request.query);
     const input = parseInput(action.fields, given);
     const row =
       key === undefined

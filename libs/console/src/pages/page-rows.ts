@@ -2,14 +2,23 @@
 import {
   LIST_PAGE_SIZE,
   listColumn,
+  type ExportValue,
   type ListExport,
   type ListPage,
   type ListQuery,
 } from '@microcluster/nest/lists';
 import { InternalServerErrorException, NotFoundException } from '@nestjs/common';
-import type { IsHidden } from '../hidden-columns.js';
+import type { HiddenProperties } from '../hidden-columns.js';
 import { arraySource } from './array-source.js';
-import { cellOf, columnsOf, describeColumn, exportValueOf, isRow, valueOf } from './cells.js';
+import {
+  cellOf,
+  columnsOf,
+  describeColumn,
+  exportValueOf,
+  isRow,
+  valueOf,
+  type IsHidden,
+} from './cells.js';
 import type { PageDeclaration } from './declaration.js';
 import type {
   ConsoleContext,
@@ -23,9 +32,6 @@ import type { Cell, PageColumn, TableColumn } from './pages.types.js';
 import { RepositorySource } from './repository-source.js';
 import type { RowSource, SourceContext } from './row-source.js';
 
-/** Where the user has seen a row. */
-export type View = Pick<ListQuery, 'search' | 'offset'>;
-
 /** Loading and searching a longer array for each refresh would hold up the event loop. */
 const MAX_ROWS = 10_000;
 const MAX_CELL_LENGTH = 300;
@@ -38,17 +44,17 @@ export class PageRows {
   constructor(
     private readonly declaration: PageDeclaration,
     private readonly provider: ConsolePageProvider,
-    private readonly isHidden: IsHidden,
+    private readonly hidden: HiddenProperties,
   ) {
     const { key, columns: declared } = declaration;
     this.context = {
       key,
       declared,
       columnsOf: (rows) =>
-        (declared ?? columnsOf(rows, isHidden))
+        (declared ?? columnsOf(rows, hidden))
           .filter(({ detailsOnly }) => detailsOnly !== true)
           .map((column) => ({ ...column, ...describeColumn(column, rows) })),
-      cellOf: (row, column) => this.cellOf(row, column),
+      cellOf: (row, column) => this.cellOf(row, column, Infinity),
       keyOf: (row) => this.keyOf(row),
       misuse: (problem) => this.misuse(problem),
     };
@@ -66,11 +72,12 @@ export class PageRows {
   async export(query: ListQuery, context: ConsoleContext): Promise<ListExport> {
     const source = await this.open({ ...query, offset: 0 }, context);
     const { columns } = source;
-    const { isHidden } = this;
+    const exported = (row: object, { name, type }: PageColumn): ExportValue =>
+      exportValueOf(valueOf(row, name), type, this.hiddenWithin(name));
     const rows = source.all(applicable(query, source));
     async function* values() {
       for await (const row of rows) {
-        yield columns.map(({ name, type }) => exportValueOf(valueOf(row, name), type, isHidden));
+        yield columns.map((column) => exported(row, column));
       }
     }
     return { columns: columns.map(({ name }) => name), rows: values() };
@@ -81,22 +88,23 @@ export class PageRows {
    *
    * @throws NotFoundException
    */
-  async find(key: string, view: View, context: ConsoleContext): Promise<object> {
+  async find(key: string, view: ListQuery, context: ConsoleContext): Promise<object> {
     const hasKey = (row: object): boolean => this.keyOf(row) === key;
-    const near = await this.open({ ...ALL, ...view }, context, key);
-    const [row, other] = (await near.candidates(key)).filter(hasKey);
-    if (other !== undefined) {
-      throw this.misuse(`several rows have the key "${key}"; set "key" to a unique property`);
+    for (const query of [view, ALL]) {
+      const source = await this.open(query, context, key);
+      const [row, other] = (await source.candidates(key)).filter(hasKey);
+      if (other !== undefined) {
+        throw this.misuse(`several rows have the key "${key}"; set "key" to a unique property`);
+      }
+      if (row !== undefined) return row;
+      if (query === view || source instanceof RepositorySource) continue;
+      for await (const candidate of source.all(ALL)) if (hasKey(candidate)) return candidate;
     }
-    if (row !== undefined) return row;
-    const whole = await this.open(ALL, context, key);
-    const rows = whole instanceof RepositorySource ? await whole.candidates(key) : whole.all(ALL);
-    for await (const candidate of rows) if (hasKey(candidate)) return candidate;
     throw new NotFoundException(`"${key}" no longer exists`);
   }
 
   cellOf(row: object, { name, type }: PageColumn, maxLength: number = MAX_CELL_LENGTH): Cell {
-    return cellOf(valueOf(row, name), type, maxLength, this.isHidden);
+    return cellOf(valueOf(row, name), type, maxLength, this.hiddenWithin(name));
   }
 
   keyOf(row: object): string | null {
@@ -117,6 +125,11 @@ export class PageRows {
   /** A mistake that shows only in the data. */
   misuse(problem: string): InternalServerErrorException {
     return new InternalServerErrorException(`${this.declaration.className}: ${problem}`);
+  }
+
+  private hiddenWithin(column: string): IsHidden {
+    return (holder, property) =>
+      this.hidden.hasProperty(holder, property) && !this.hidden.isStoredValue(column);
   }
 
   private async open(query: ListQuery, context: ConsoleContext, key?: string): Promise<RowSource> {

@@ -6,8 +6,6 @@ import type { RowSource, SourceContext } from './row-source.js';
 
 /** The `limit` when all rows are read. */
 const CHUNK_ROWS = 5_000;
-/** The part of a chunk that the next one reads again, so that deleted rows do not make it skip others. */
-const OVERLAP = 0.1;
 const MAX_PASSES = 3;
 
 /** Calls `list()` with the same query for other rows. */
@@ -31,42 +29,56 @@ export function pagedSource(
       offset,
       limit: LIST_PAGE_SIZE,
     }),
-    all: () => (rows.length >= total ? rows : eachOnce(listAgain, total, context)),
+    all: () => (rows.length >= total ? rows : eachOnce(listAgain, context)),
     candidates: async () => rows,
   };
 }
 
 /**
- * The calls of `list()` share no snapshot, so rows can move between them. A row that has moved into the part that was
- * already read is missing from the count, and the next pass finds it.
+ * The calls of `list()` share no snapshot, so a row can move into the part that was already read, by itself or because
+ * others were deleted. The count or the total then shows that, and the next pass finds the row.
  *
  * @throws ConflictException if rows are still missing after the last pass
  */
 async function* eachOnce(
   listAgain: ListAgain,
-  firstTotal: number,
   { keyOf, misuse }: SourceContext,
 ): AsyncGenerator<object> {
   const seen = new Set<string | null>();
-  for (let pass = 0; pass < MAX_PASSES; pass += 1) {
-    const before = seen.size;
-    let total = firstTotal;
-    for (let offset = 0; offset < total;) {
-      const chunk = await listAgain(offset, CHUNK_ROWS);
-      const keys = chunk.rows.map(keyOf);
+  const totals: number[] = [];
+  let count = 0;
+  for (let pass = 1; ; pass += 1) {
+    let hasShrunk = false;
+    for await (const { rows, total } of chunksOf(listAgain)) {
+      const keys = rows.map(keyOf);
       if (!keys.includes(null) && new Set(keys).size < keys.length) {
         throw misuse('several rows have the same key; set "key" to a unique property');
       }
-      yield* chunk.rows.filter((_, at) => keys[at] === null || !seen.has(keys[at] ?? null));
+      const unseen = rows.filter((_, at) => keys[at] === null || !seen.has(keys[at] ?? null));
+      yield* unseen;
+      count += unseen.length;
       for (const key of keys) seen.add(key);
-      total = chunk.total;
-      if (keys.length === 0 || offset + keys.length >= total) break;
-      offset += Math.ceil(keys.length * (seen.has(null) ? 1 : 1 - OVERLAP));
+      hasShrunk ||= total < (totals.at(-1) ?? 0);
+      totals.push(total);
     }
-    // Rows without a key cannot be recognized. If a pass finds nothing new, the total is an estimate.
-    if (seen.has(null) || seen.size === before || seen.size >= Math.min(firstTotal, total)) return;
+    const isComplete = totals.some((total) => count >= total);
+    // Another pass would repeat the rows that have no key.
+    const isLast = pass === MAX_PASSES || seen.has(null);
+    if (isComplete && (isLast || !hasShrunk)) return;
+    if (!isLast) continue;
+    throw new ConflictException(
+      `The application has returned only ${count} of ${totals.at(-1)} rows. Narrow the list, or sort it by a column that does not change`,
+    );
   }
-  throw new ConflictException(
-    'The rows change their order faster than they can be read. Sort them by a column that does not change',
-  );
+}
+
+/** Each offset is a multiple of the limit, also if `list()` returns fewer rows than it is asked for. */
+async function* chunksOf(listAgain: ListAgain): AsyncGenerator<ConsoleRows<object>> {
+  let chunk = await listAgain(0, CHUNK_ROWS);
+  const limit = chunk.rows.length;
+  yield chunk;
+  for (let offset = limit; chunk.rows.length > 0 && offset < chunk.total; offset += limit) {
+    chunk = await listAgain(offset, limit);
+    yield chunk;
+  }
 }

@@ -81,20 +81,18 @@ export interface PageTable extends PageSummary, ListPage<PageRow> {
   readonly actions: readonly PageAction[];
 }
 
-/** Response of `GET console/pages/{id}/details?key=&search=&offset=`. */
+/** Response of `GET console/pages/{id}/details?key=`. */
 export interface RowDetails {
   readonly columns: readonly PageColumn[];
   readonly cells: readonly Cell[];
 }
 
-/** Response of `GET console/pages/{id}/actions/{action}?key=&search=&offset=`: the values of the prefilled fields. */
+/** Response of `GET console/pages/{id}/actions/{action}?key=`: the values of the prefilled fields. */
 export type PrefilledValues = Readonly<Record<string, FieldValue>>;
 
-/** Body of `POST console/pages/{id}/actions/{action}`. `search` and `offset` say where the row was listed. */
+/** Body of `POST console/pages/{id}/actions/{action}`. The query of the list says where the row was listed. */
 export interface ActionRequest {
   readonly key?: string;
-  readonly search?: string;
-  readonly offset?: number;
   readonly input?: Readonly<Record<string, SentValue>>;
 }
 

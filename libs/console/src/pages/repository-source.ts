@@ -9,7 +9,7 @@ import {
 import type { EntityMetadata, ObjectLiteral, SelectQueryBuilder } from 'typeorm';
 import { quoteName } from '../data/catalog.js';
 import { BYTE_UNITS } from '../number-format.js';
-import { describeColumn, type Column } from './cells.js';
+import { describeColumn, MAX_COLUMNS, type Column } from './cells.js';
 import type { ConsoleRepositoryRows } from './decorators.js';
 import type { PageColumn, TableColumn } from './pages.types.js';
 import type { RowSource, SourceContext } from './row-source.js';
@@ -37,11 +37,13 @@ export class RepositorySource implements RowSource {
         'a view or a table without rowid needs list() to return { rows, total }',
       );
     }
-    const own = this.metadata.columns
-      .filter(({ isSelect, isVirtual }) => isSelect && !isVirtual)
-      .map(({ propertyPath }) => propertyPath.replace(/\..*/, ''));
+    const { columns: stored, relations } = this.metadata;
+    const loaded = relations.filter(
+      ({ isEager, propertyPath }) => isEager || listed.relations?.[propertyPath],
+    );
+    const own = [...stored.filter(({ isSelect, isVirtual }) => isSelect && !isVirtual), ...loaded];
     const columns: readonly Column[] =
-      context.declared ?? [...new Set(own)].map((name) => ({ name }));
+      context.declared ?? own.slice(0, MAX_COLUMNS).map((it) => ({ name: it.propertyPath }));
     this.columns = columns
       .filter(({ detailsOnly }) => detailsOnly !== true)
       .map((column) => this.describe(column));
@@ -90,16 +92,18 @@ export class RepositorySource implements RowSource {
     const stored = this.storedColumn(column.name);
     const isTime = stored !== undefined && TIME_TYPE.test(this.typeOf(stored));
     const inferred = isTime && column.tones === undefined ? 'time' : undefined;
-    const isUsable = stored !== undefined;
+    // The database compares stored values, which users do not see if the column has a transformer.
+    const allows = (option = stored?.transformer === undefined): boolean =>
+      stored !== undefined && option;
     return {
       ...describeColumn({ ...column, type: column.type ?? inferred }, []),
-      sortable: isUsable && column.sortable !== false,
-      filterable: isUsable && column.filterable !== false,
+      sortable: allows(column.sortable),
+      filterable: allows(column.filterable),
     };
   }
 
   private list(query: ListQuery): SqlList {
-    const { where, order = {} } = this.listed;
+    const { where, order = this.metadata.orderBy ?? {} } = this.listed;
     const key = `${this.table}._rowid_`;
     const isRestricted =
       where !== undefined ||
@@ -114,7 +118,8 @@ export class RepositorySource implements RowSource {
         order: Object.entries(order).map(([name, direction]) => {
           const column = this.storedColumn(name);
           if (column === undefined) throw this.context.misuse(`"${name}" in order is not a column`);
-          return `${this.qualified(column)} ${direction?.toUpperCase() === 'DESC' ? 'DESC' : 'ASC'}`;
+          const word = typeof direction === 'object' ? direction.order : direction;
+          return `${this.qualified(column)} ${word?.toUpperCase() === 'DESC' ? 'DESC' : 'ASC'}`;
         }),
         key: [key],
       },
@@ -159,10 +164,12 @@ export class RepositorySource implements RowSource {
     relations?: ConsoleRepositoryRows['relations'],
   ): SelectQueryBuilder<ObjectLiteral> {
     const { repository, where } = this.listed;
-    return repository.createQueryBuilder(ALIAS).setFindOptions({
+    const builder = repository.createQueryBuilder(ALIAS).setFindOptions({
       ...(where !== undefined && { where }),
       ...(relations !== undefined && { relations }),
     });
+    // TypeORM ignores an empty list of alternatives, such as the sites of a user who has none.
+    return Array.isArray(where) && where.length === 0 ? builder.andWhere('0 = 1') : builder;
   }
 
   /** Plain SQL, because `portedFrom` would check the fragments of a query builder against another dialect. */

@@ -21,6 +21,7 @@ export interface SourceContext {
   readonly declared: readonly Column[] | undefined;
   /** The table's columns for these rows. */
   readonly columnsOf: (rows: readonly object[]) => readonly (Column & PageColumn)[];
+  /** With the whole text. */
   readonly cellOf: (row: object, column: PageColumn) => Cell;
   readonly keyOf: (row: object) => string | null;
   /** The error for a mistake of the application. */

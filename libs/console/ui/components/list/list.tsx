@@ -88,8 +88,8 @@ export function List<Row, Page extends ListPage<Row>>(props: ListProps<Row, Page
     <div class="list" ref={element} aria-busy={list.isLoading}>
       <div class="list-tools">
         <SearchBox label={`Search ${label}`} />
-        {props.children}
         <Filters fields={props.fields} />
+        {props.children}
         <ExportButtons path={props.exportPath} query={list.query} fileName={props.fileName} />
       </div>
       <Loaded resource={list.resource}>

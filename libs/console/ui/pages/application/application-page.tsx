@@ -34,7 +34,7 @@ export function ApplicationPage({ page }: { readonly page: PageSummary }): JSX.E
   const table = list.resource.data;
   const listingOf = (loaded: PageTable): Listing => ({
     table: loaded,
-    view: { search: list.query.get('search') ?? '', offset: loaded.offset },
+    view: list.query,
   });
   const pageActions = table?.actions
     .filter(({ on }) => on === 'page')

@@ -14,7 +14,7 @@ const READ_TIMEOUT_MS = 15_000;
 /** Rows, and the place where the member looks for them first. */
 export interface Listing {
   readonly table: PageTable;
-  readonly view: { readonly search: string; readonly offset: number };
+  readonly view: URLSearchParams;
 }
 
 export function loadDetails(
@@ -22,7 +22,7 @@ export function loadDetails(
   key: string,
   signal: AbortSignal,
 ): Promise<RowDetails> {
-  return read(`${pathOf(table.id)}/details?${queryOf(view, { key })}`, signal);
+  return read(`${pathOf(table.id)}/details?${withKey(view, key)}`, signal);
 }
 
 export function loadPrefilledValues(
@@ -31,16 +31,16 @@ export function loadPrefilledValues(
   key: string,
   signal: AbortSignal,
 ): Promise<PrefilledValues> {
-  return read(`${pathOf(table.id)}${path`/actions/${action}`}?${queryOf(view, { key })}`, signal);
+  return read(`${pathOf(table.id)}${path`/actions/${action}`}?${withKey(view, key)}`, signal);
 }
 
 export function runAction(
   { table, view }: Listing,
   action: string,
-  call: Pick<ActionRequest, 'key' | 'input'>,
+  call: ActionRequest,
 ): Promise<ActionResult> {
-  return request('POST', pathOf(table.id) + path`/actions/${action}`, {
-    body: { ...view, ...call } satisfies ActionRequest,
+  return request('POST', `${pathOf(table.id)}${path`/actions/${action}`}?${view}`, {
+    body: call,
     timeoutMs: APPLICATION_TIMEOUT_MS,
   });
 }
@@ -53,9 +53,6 @@ export function pathOf(id: string): string {
   return path`core/features/console/pages/${id}`;
 }
 
-function queryOf(
-  { search, offset }: Listing['view'],
-  others: Record<string, string>,
-): URLSearchParams {
-  return new URLSearchParams({ search, offset: String(offset), ...others });
+function withKey(view: URLSearchParams, key: string): URLSearchParams {
+  return new URLSearchParams([...view].filter(([name]) => name !== 'key').concat([['key', key]]));
 }
