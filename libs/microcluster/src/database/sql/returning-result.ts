@@ -4,7 +4,7 @@ import type { AnyResult } from './any-connection.js';
 import { conversionChecks } from './result-checks.js';
 import { resultColumns } from './result-columns.js';
 import { rowBytesSql } from './result-limits.js';
-import { deliver, RESULT, type ResultReader } from './result-reader.js';
+import { deliver, type ResultReader } from './result-reader.js';
 import type { ScriptStep } from './script-step.js';
 import type { StepContext } from './sql-batch.js';
 import { quoteAlways } from './sql-literals.js';
@@ -68,10 +68,11 @@ async function parseWrite(context: StepContext, { sql, target }: ScriptStep): Pr
     query,
     withoutRows: `${head} ${tail}`,
     returning(select) {
-      // The subquery evaluates an item once, and accepts its alias.
+      // The subquery evaluates an item once, and accepts its alias. Do not use a CTE, which SQLite stores, and which then
+      // turns the real 3.0 into 3. The first SELECT names the value, and keeps SQLite 3.40 from giving it a wrong affinity.
       const list = values.map(
         (item, at) =>
-          `(WITH ${RESULT}(${VALUE}) AS (SELECT ${item} LIMIT 1 OFFSET 0) SELECT ${select(VALUE, at)} FROM ${RESULT}) AS c${at}`,
+          `(SELECT ${select(VALUE, at)} FROM (SELECT NULL AS ${VALUE} WHERE 0 UNION ALL SELECT ${item} LIMIT 1 OFFSET 0)) AS c${at}`,
       );
       return `${head} RETURNING ${list.join()} ${tail}`;
     },

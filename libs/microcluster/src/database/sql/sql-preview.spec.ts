@@ -91,6 +91,47 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
     });
   });
 
+  it('have many columns of one name', async () => {
+    const tables = Array.from({ length: 7 }, (_, at) => `t${at}`);
+    const list = tables.map((table) => `${table}.name`).join();
+    const from = tables.map((table) => `t AS ${table}`).join();
+    const results = await run(
+      `SELECT ${list} FROM ${from}; SELECT ${list} FROM ${from} ORDER BY 1 LIMIT 1;
+       UPDATE t SET at = 2 RETURNING ${tables.map(() => 'name').join()}`,
+    );
+
+    const expected = {
+      columns: tables.map(() => 'name'),
+      rows: [tables.map(() => ({ value: 'a' }))],
+    };
+    expect(results).toMatchObject([expected, expected, expected]);
+  });
+
+  it.each([
+    'UPDATE exact SET r = r',
+    'INSERT INTO exact SELECT * FROM exact LIMIT 1',
+    "INSERT INTO exact VALUES (3, 2, 3.0, CAST(X'610062' AS TEXT), 1e300)",
+    'DELETE FROM exact',
+  ])('return the stored values of %s', async (write) => {
+    await run(`DROP TABLE IF EXISTS exact; CREATE TABLE exact (r REAL, n NUMERIC, a, t TEXT, d DOUBLE);
+      INSERT INTO exact VALUES (3, 2, 3.0, 'a' || char(0) || 'b', 1e300)`);
+    const list = '*, r, r AS x, +r, coalesce(r, 0), r + 1, n';
+
+    const [selected, returned] = await run(`SELECT ${list} FROM exact; ${write} RETURNING ${list}`);
+
+    expect(returned.rows).toEqual(selected.rows);
+    expect(returned.columns).toEqual(selected.columns);
+  });
+
+  it('evaluate a returned expression once', async () => {
+    const value = `CASE WHEN random() > 0 THEN 1 ELSE 'a' END`;
+    const [{ rows }] = await run(
+      `${ENDLESS} INSERT INTO t (at) SELECT i FROM n LIMIT 50 RETURNING ${value}`,
+    );
+
+    for (const [cell] of rows) expect(cell.value).toBe(cell.type === 'text' ? 'a' : '1');
+  });
+
   it('have the rows of PRAGMA, EXPLAIN and RETURNING', async () => {
     const results = await run(
       `PRAGMA foreign_keys; EXPLAIN SELECT 1; UPDATE t SET name = 'b' RETURNING name, at; DELETE FROM t`,
