@@ -32,6 +32,7 @@ const DQLITE_BRAND = Symbol.for('@microcluster/dqlite/error');
 
 const UNKNOWN = 'OUTCOME_UNKNOWN';
 const MAY_HAVE_WRITTEN = new Set<string | undefined>(['unknown', 'committed']);
+const LEADER_CHANGES = new Set(['NOT_LEADER', 'LEADERSHIP_LOST', 'CONNECTION_LOST']);
 
 /** Errors that only a programmer can act on. */
 const PROGRAMMING_ERRORS = new Set(['TypeError', 'ReferenceError', 'RangeError', 'SyntaxError']);
@@ -53,7 +54,7 @@ export function describeError(error: unknown): ErrorReport {
     if (known === undefined) continue;
     return {
       ...known,
-      text: cause === error ? known.text : textOf(error),
+      text: withoutDriverHint(cause === error ? known.text : textOf(error), error),
       ...reasonOf(error),
       ...fieldOf(error),
       isDefect: false,
@@ -61,6 +62,17 @@ export function describeError(error: unknown): ErrorReport {
   }
   const hasUsefulMessage = error instanceof Error && !PROGRAMMING_ERRORS.has(error.name);
   return { status: 500, text: hasUsefulMessage ? error.message : DEFECT_TEXT, isDefect: true };
+}
+
+/** Removes advice such as "send it to the leader", which only a caller of the driver can follow. It ends the error's message. */
+function withoutDriverHint(text: string, error: unknown): string {
+  const cause = databaseCauseOf(error);
+  if (cause === undefined || !LEADER_CHANGES.has(codeOf(cause))) return text;
+  return text.replace(cause.message, (message) => message.replace(/; [^;]*$/, ''));
+}
+
+function codeOf(databaseError: Error): string {
+  return stringProperty(databaseError, 'dqliteCode') ?? stringProperty(databaseError, 'code') ?? '';
 }
 
 /** The HTTP status for `error`. It is 500 for an unexpected error. */
@@ -113,7 +125,7 @@ function classify(error: unknown): KnownError | undefined {
     return { status: error.status, text: error.message, code: error.code };
   }
   if (isDatabaseError(error)) {
-    const code = stringProperty(error, 'dqliteCode') ?? stringProperty(error, 'code') ?? '';
+    const code = codeOf(error);
     // Give an API client the status of the daemon, because the data source's message is meant for developers.
     const text = code === 'NOT_OPEN' ? whyNotOpen(error) : error.message;
     return { status: dqliteStatus(error, code), text, code };
@@ -138,6 +150,11 @@ function whyNotOpen({ cause }: Error): string {
 /** Whether the database driver threw `error`. */
 export function isDatabaseError(error: unknown): error is Error {
   return error instanceof Error && DQLITE_BRAND in error;
+}
+
+/** The outermost error of the database driver among `error` and its causes. */
+export function databaseCauseOf(error: unknown): Error | undefined {
+  return [...causesOf(error)].find(isDatabaseError);
 }
 
 /** Recognizes library errors by name or code, because their classes may come from another copy of the library. */

@@ -47,6 +47,13 @@ describe('a database error', () => {
     }
   });
 
+  it('does not tell an HTTP client to find the leader', () => {
+    const cause = new DqliteError('NOT_LEADER', { address: 'a:1' });
+    const text = 'The node at a:1 is not the leader and did not run the request';
+    expect(describeError(cause).text).toBe(text);
+    expect(describeError(new Error(`${cause.message} (2)`, { cause })).text).toBe(`${text} (2)`);
+  });
+
   it('is not unknown once the client has verified that nothing was committed', () => {
     const resolved = new DqliteError('LEADERSHIP_LOST', { address: 'a:1' }, { cause: unknown });
     expect(describeError(resolved)).toMatchObject({ status: 503, code: 'LEADERSHIP_LOST' });

@@ -96,7 +96,11 @@ export function dependsOnKeys(step: ScriptStep): boolean {
 /** The error of a statement, in the protocol's format. @param position where the statement is in its script */
 export function stepFailure({ returnsRows }: ScriptStep, cause: unknown, position: string): Error {
   const verb = returnsRows ? 'execute' : 'exec';
-  const reason = `Failed to ${verb} query: ${errorMessage(cause)} (${position})`;
+  return scriptFailure(`Failed to ${verb} query: ${errorMessage(cause)} (${position})`, cause);
+}
+
+/** Gives `cause` another message. */
+export function scriptFailure(reason: string, cause: unknown): Error {
   // An error from SQLite itself is the client's mistake. Any other error keeps the status of its cause.
   const isMistake =
     cause instanceof Error &&

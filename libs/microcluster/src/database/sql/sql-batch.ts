@@ -1,5 +1,6 @@
 /** Runs an operator's statements in order on one connection, as the `sqlite3` shell does (protocol.md, "SQL"). */
 import { classify, splitStatements } from '@microcluster/dqlite/internal';
+import { errorMessage } from '../../errors/causes.js';
 import {
   withConnection,
   type AnyConnection,
@@ -15,8 +16,10 @@ import {
   type Script,
   type ScriptPlan,
 } from './script-plan.js';
+import { ScriptProgress } from './script-progress.js';
 import {
   foreignKeysSetBy,
+  scriptFailure,
   stepFailure,
   stepOf,
   type Control,
@@ -34,7 +37,7 @@ export interface SqlBatchOptions {
   readonly transaction?: boolean;
   /** Rejects the first statement that would change anything, with the reason `QUERY_WRITES`. Default `false`. */
   readonly readOnly?: boolean;
-  /** Whether an error says so if earlier statements were committed. Default `true`. */
+  /** Whether an error says which statements were committed. Default `true`. */
   readonly reportsCommits?: boolean;
 }
 
@@ -81,10 +84,11 @@ export async function runBatch(
 ): Promise<void> {
   const { signal } = options;
   const plan = await planScript(script, options.transaction === true, signal);
+  let progress = new ScriptProgress(plan);
   const attempt = (isLoad: boolean): Promise<boolean> =>
     withConnection(engine, signal, async (acquired) => {
       const connection = options.readOnly ? await readOnly(acquired, { signal }) : acquired;
-      const run = new BatchRun(connection, plan, options, isLoad);
+      const run = new BatchRun(connection, plan, options, isLoad, progress);
       try {
         await run.all(script, handler);
         return true;
@@ -93,7 +97,17 @@ export async function runBatch(
         throw error;
       }
     });
-  if (!(await attempt(false))) await attempt(true);
+  try {
+    if (await attempt(false)) return;
+    progress = new ScriptProgress(plan);
+    await attempt(true);
+  } catch (error) {
+    const isReported = options.reportsCommits !== false && options.readOnly !== true;
+    const outcome = isReported ? progress.describe(error) : undefined;
+    throw outcome === undefined
+      ? error
+      : scriptFailure(`${errorMessage(error)}. ${outcome}`, error);
+  }
 }
 
 const OWN_TRANSACTION = 'microcluster_script';
@@ -105,10 +119,6 @@ class BatchRun {
   private readonly state = new ScriptState();
   /** Absent in a read-only batch, whose connection rejects every pragma. */
   private readonly keys: ScriptKeys | undefined;
-  /** The number of the current statement, counted from 1. */
-  private number = 0;
-  /** Whether a statement has been committed, so that a failure no longer undoes everything. */
-  private hasCommitted = false;
   /** Whether the latest transaction has taken the write lock. */
   private hasLocked = false;
 
@@ -117,6 +127,7 @@ class BatchRun {
     private readonly plan: ScriptPlan,
     private readonly options: SqlBatchOptions,
     private readonly isLoad: boolean,
+    private readonly progress: ScriptProgress,
   ) {
     const { signal, deadlineMs } = options;
     this.single = options.transaction === true;
@@ -126,7 +137,8 @@ class BatchRun {
 
   /** A foreign key that the last statement breaks stays broken, so that is no reason to restart. */
   get canRestart(): boolean {
-    return this.inTransaction && !this.hasCommitted && this.number < this.plan.total;
+    const { hasCommitted, number } = this.progress;
+    return this.inTransaction && !hasCommitted && number < this.plan.total;
   }
 
   private get inTransaction(): boolean {
@@ -140,14 +152,15 @@ class BatchRun {
       await this.connection.run('PRAGMA writable_schema = ON', [], this.callOptions);
     if (this.single) await this.begin('immediate');
     for await (const step of script()) {
-      this.number += 1;
-      const isLast = this.number === this.plan.total;
+      this.progress.number += 1;
+      const isLast = this.progress.number === this.plan.total;
       if (isLast) await handler.onRead?.();
       try {
         await this.one(step, handler);
       } catch (cause) {
         throw stepFailure(step, cause, this.positionOf(step));
       }
+      if (!this.inTransaction) this.progress.settle();
       if (isLast) break;
     }
     if (this.single) await this.commit();
@@ -166,8 +179,9 @@ class BatchRun {
     await keys?.beforeStep(step, state.keys);
     this.hasLocked ||= step.action !== '';
     const holdsWriteLock = inTransaction && this.hasLocked && !this.options.readOnly;
-    await handler.handle(step, { connection, options, inTransaction, holdsWriteLock });
-    this.hasCommitted ||= !inTransaction && classify(step.sql).writes;
+    const run = (): Promise<void> =>
+      handler.handle(step, { connection, options, inTransaction, holdsWriteLock });
+    await (!inTransaction && classify(step.sql).writes ? this.progress.commit(run) : run());
   }
 
   private async control(control: Control, { opening }: ScriptStep): Promise<void> {
@@ -192,7 +206,7 @@ class BatchRun {
   }
 
   private async begin(mode: 'immediate' | 'deferred'): Promise<void> {
-    const planned = this.plan.withoutKeys.has(this.number) ? 'off' : 'on';
+    const planned = this.plan.withoutKeys.has(this.progress.number) ? 'off' : 'on';
     await this.keys?.use(this.isLoad ? 'checked' : planned);
     await this.connection.begin(mode, this.callOptions);
     this.hasLocked = mode === 'immediate';
@@ -201,17 +215,11 @@ class BatchRun {
 
   private async commit(): Promise<void> {
     await this.keys?.beforeCommit();
-    await this.connection.commit(this.callOptions);
-    this.hasCommitted = true;
+    await this.progress.commit(() => this.connection.commit(this.callOptions));
   }
 
   private positionOf({ line }: ScriptStep): string {
-    const { readOnly: isReadOnly, reportsCommits = true } = this.options;
-    const isPartial = this.hasCommitted && reportsCommits && isReadOnly !== true;
-    return [
-      `statement ${this.number} of ${this.plan.total}`,
-      line === undefined ? '' : `, line ${line}`,
-      isPartial ? '; earlier statements were committed' : '',
-    ].join('');
+    const position = `statement ${this.progress.number} of ${this.plan.total}`;
+    return line === undefined ? position : `${position}, line ${line}`;
   }
 }

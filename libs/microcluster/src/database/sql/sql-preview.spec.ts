@@ -174,7 +174,20 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
 
     expect((await failureOf(query, { transaction: true })).text).toMatch(/\(statement 2 of 2\)$/);
     expect(await names()).toEqual(['a']);
-    expect((await failureOf(query)).text).toMatch(/earlier statements were committed/);
+    expect((await failureOf(query)).text).toMatch(/Statement 1 was committed. Statement 2 failed$/);
+    expect(await names()).toEqual(['a', 'b']);
+  });
+
+  it('do not count the statements of an open transaction as committed', async () => {
+    const insert = (name: string) => `INSERT INTO t (name) VALUES ('${name}');`;
+    const query = `${insert('b')} BEGIN; ${insert('c')} ${insert('a')} ${insert('d')} COMMIT`;
+
+    expect(await failureOf(query)).toMatchObject({
+      status: 409,
+      text: expect.stringContaining(
+        'Statement 1 was committed. Statements 2 to 3 were rolled back. Statement 4 failed. Statements 5 to 6 did not run',
+      ),
+    });
     expect(await names()).toEqual(['a', 'b']);
   });
 

@@ -333,7 +333,11 @@ describe.each(ENGINES)('on $name', ({ open }) => {
 
     it.each([
       [true, '(statement 3 of 4, line 4)', 0],
-      [false, '(statement 3 of 4, line 4; earlier statements were committed)', 2],
+      [
+        false,
+        '(statement 3 of 4, line 4). Statements 1 to 2 were committed. Statement 3 failed',
+        2,
+      ],
     ])('with transaction: %s, fails with %s', async (transaction, position, left) => {
       await expect(run(TWO_ROWS + TWO_ROWS, { transaction })).rejects.toThrow(position);
       expect(await select('SELECT count(*) FROM t')).toEqual([[left]]);

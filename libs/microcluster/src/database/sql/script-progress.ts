@@ -1,0 +1,63 @@
+/** Tracks how far an operator's script has come, so that its error can say which statements to run again. */
+import { databaseCauseOf, describeError } from '../../errors/error-mapping.js';
+import type { ScriptPlan } from './script-plan.js';
+
+/** Statements are counted from 1. */
+export class ScriptProgress {
+  /** The current statement. */
+  number = 0;
+  /** Whether a statement has been committed, so that a failure no longer undoes everything. */
+  hasCommitted = false;
+  /** The last statement after which no transaction was open. */
+  private settled = 0;
+  private isCommitting = false;
+
+  constructor(private readonly plan: Pick<ScriptPlan, 'total' | 'hasRollback'>) {}
+
+  /** Runs a COMMIT, or a write outside a transaction. */
+  async commit(work: () => Promise<void>): Promise<void> {
+    this.isCommitting = true;
+    await work();
+    this.isCommitting = false;
+    this.hasCommitted = true;
+    this.settle();
+  }
+
+  /** Records that the current statement has finished, and has left no transaction open. */
+  settle(): void {
+    this.settled = this.number;
+  }
+
+  /** The outcome of each statement after `error`. `undefined` if the script was rejected, and has changed nothing. */
+  describe(error: unknown): string | undefined {
+    const { number, settled, plan } = this;
+    const { status, reason } = describeError(error);
+    const isRejected = status < 500;
+    // An error that is not the database's, such as a full disk for the result, can follow the commit.
+    const isUnknown =
+      this.isCommitting && (databaseCauseOf(error) ? reason === 'OUTCOME_UNKNOWN' : !isRejected);
+    if (!this.hasCommitted && !isUnknown) return isRejected ? undefined : 'Nothing was committed';
+    const exception = plan.hasRollback ? ', except for what the script rolled back' : '';
+    return [
+      this.hasCommitted
+        ? range(1, settled, `was committed${exception}`)
+        : range(1, settled, 'changed nothing'),
+      ...(isUnknown
+        ? [range(settled + 1, number, 'may or may not have been committed')]
+        : [
+            range(settled + 1, number - 1, 'was rolled back'),
+            range(Math.max(settled + 1, number), number, 'failed'),
+          ]),
+      range(number + 1, plan.total, 'did not run'),
+    ]
+      .filter((sentence) => sentence !== undefined)
+      .join('. ');
+  }
+}
+
+/** @param predicate in the singular */
+function range(first: number, last: number, predicate: string): string | undefined {
+  if (first > last) return undefined;
+  if (first === last) return `Statement ${first} ${predicate}`;
+  return `Statements ${first} to ${last} ${predicate.replace(/^was/, 'were')}`;
+}
