@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
+import { isDqliteError } from '@microcluster/dqlite';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -11,6 +12,7 @@ import { CoreTables } from '../../cluster/records/core-tables.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { MAX_TRANSACTION_BYTES } from '../../database/engine/memory-model.js';
 import { withPriority } from '../../database/engine/priority-engine.js';
+import { databaseCauseOf } from '../../errors/error-mapping.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
@@ -180,6 +182,11 @@ export class RestoreEndpoints {
         return work(file, combined);
       });
     } catch (cause) {
+      if (isLeaderLost(cause)) {
+        const reason =
+          'This member lost its connection to the leader. Nothing has changed. Try again';
+        throw new MicroclusterError('UNAVAILABLE', { reason }, { cause });
+      }
       // A canceled upload is not a bug in the daemon.
       if (!signal.aborted || bodyStream?.readableEnded !== false) throw cause;
       throw new InvalidValueError('The client aborted the upload of the backup', { cause });
@@ -235,4 +242,11 @@ export class RestoreEndpoints {
     this.args.logger.log({ event: 'backup-restored', ...summary, droppedTables, orphanedRows });
     return { ...summary, ...undo, orphaned_rows: orphanedRows, restart_members: await publish() };
   }
+}
+
+/** A restore is one transaction, and nothing fails after its commit. A commit that may have succeeded has another outcome. */
+function isLeaderLost(error: unknown): boolean {
+  const cause = databaseCauseOf(error);
+  const codes = ['NO_LEADER', 'NOT_LEADER', 'LEADERSHIP_LOST', 'CONNECTION_LOST'] as const;
+  return isDqliteError(cause, ...codes) && cause.outcome === 'not-executed';
 }
