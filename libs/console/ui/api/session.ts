@@ -44,9 +44,15 @@ export function watchSession(): () => void {
   return () => stops.forEach((stop) => stop());
 }
 
+export interface LoginCode {
+  readonly code: string;
+  /** Postpones the expiry of a hand-over code. */
+  readonly renewal?: string | undefined;
+}
+
 /** Exchanges a single-use code or a password for a session. */
 export async function logIn(
-  proof: { readonly code: string } | { readonly name: string; readonly password: string },
+  proof: LoginCode | { readonly name: string; readonly password: string },
 ): Promise<void> {
   const body = 'code' in proof ? proof : { ...proof, device_token: deviceToken.current.peek() };
   const created = await request<Login>('POST', 'core/1.0/sessions', { body });

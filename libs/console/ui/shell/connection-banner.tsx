@@ -2,7 +2,7 @@
 import type { HandOver, Session } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { isDatabaseDown, request } from '../api/client.js';
-import { clockOffsetMs, now } from '../api/clock.js';
+import { now } from '../api/clock.js';
 import { useOverview } from '../api/overview.js';
 import { useLoader } from '../api/resource.js';
 import { isDisconnected, sessionCheck } from '../api/session.js';
@@ -10,10 +10,12 @@ import { isRestartExpected, update } from '../api/update.js';
 import { Notice } from '../components/notice.js';
 import { formatTime } from '../format.js';
 import { DatabaseBanner, useDatabaseCheck } from './database-banner.js';
-import { isAt, isPageAt } from './router.js';
+import { isAt, isPageAt, samePageAt } from './router.js';
 
 /** Well below the lifetime of a hand-over link. */
 const RENEW_MS = 30_000;
+/** As in the protocol, of which the console imports only types. */
+const HAND_OVER_RENEWAL_MS = 5 * 60_000;
 const MAX_LINKS = 4;
 
 /** The browser cannot switch members by itself, because the user may have to accept another certificate. */
@@ -35,10 +37,12 @@ export function ConnectionBanner(props: {
   const links = new Map<string, string>();
   const members = overview?.members ?? [];
   for (const { name, management_url: url } of members) {
-    if (url !== null && name !== overview?.member) links.set(name, url);
+    if (url !== null && name !== overview?.member) links.set(name, samePageAt(url));
   }
-  for (const { member, url, expires_at: expiry } of sessionTransfers.data ?? []) {
-    if (Date.parse(expiry) > now.value + clockOffsetMs.value) links.set(member, url);
+  // The links are old after the tab was hidden or the machine has slept. A later renewal would prolong a leaked link.
+  const due = Math.floor((now.value - sessionTransfers.loadedAt) / HAND_OVER_RENEWAL_MS);
+  for (const { member, url, renewals = [] } of sessionTransfers.data ?? []) {
+    links.set(member, samePageAt(url, renewals[Math.min(due, renewals.length) - 1]));
   }
   const rank = (member: string): number =>
     members.some(({ name, status }) => name === member && status !== 'online') ? 1 : 0;

@@ -47,7 +47,7 @@ function LoginForm(): JSX.Element {
       await logIn(
         asksPassword
           ? { name: entered('username'), password: entered('password') }
-          : { code: linkCode ?? entered('code') },
+          : (linkCode ?? { code: entered('code') }),
       );
       loginCode.value = undefined;
     } catch (failure) {
@@ -69,7 +69,11 @@ function LoginForm(): JSX.Element {
           {asksPassword ? <PasswordFields /> : <CodeField />}
         </>
       ) : (
-        <p class="muted">You have opened a login link. It works only once.</p>
+        <p class="muted">
+          {linkCode.code.startsWith('mchandover_')
+            ? 'Confirm to continue your session on this member.'
+            : 'You have opened a login link. It works only once.'}
+        </p>
       )}
       {error.value !== undefined && <Notice tone="critical">{error.value}</Notice>}
       <Button type="submit" variant="primary" busy={isRunning.value}>

@@ -1,9 +1,10 @@
 /** Routes by the URL's fragment, which works behind any path prefix: `#/members`, `#/data/tables/items`. */
 import { signal } from '@preact/signals';
+import type { LoginCode } from '../api/session.js';
 import { enterCode } from '../api/setup.js';
 
 /** The code of a login link. The user redeems it with a click, so a link preview does not use it up. */
-export const loginCode = signal<string | undefined>(undefined);
+export const loginCode = signal<LoginCode | undefined>(undefined);
 
 /** The percent-decoded segments of the current route. */
 export const route = signal(readLocation());
@@ -26,12 +27,21 @@ export function isPageAt(ip: string): boolean {
   return ip === location.hostname.replaceAll(/[[\]]/g, '');
 }
 
+/** The link to the current page on another member. @param url that member's console, or a link with a code */
+export function samePageAt(url: string, renewal?: string): string {
+  if (!url.includes('#')) return url + location.hash;
+  const page = location.hash.replace(/^#\/?/, '');
+  return `${url}&${new URLSearchParams({ ...(renewal !== undefined && { renewal }), page })}`;
+}
+
 /** Also removes a login code or a setup code from the address bar. */
 function readLocation(): readonly string[] {
-  const [[kind, code = ''] = []] = new URLSearchParams(location.hash.slice(1));
-  if (kind === 'code') loginCode.value = code;
+  const link = new URLSearchParams(location.hash.slice(1));
+  const [[kind, code = ''] = []] = link;
+  if (kind === 'code') loginCode.value = { code, renewal: link.get('renewal') ?? undefined };
   if (kind === 'setup') enterCode(code);
-  if (kind === 'code' || kind === 'setup') history.replaceState(null, '', href());
+  if (kind === 'code' || kind === 'setup')
+    history.replaceState(null, '', href() + (link.get('page') ?? ''));
   return location.hash
     .slice(1)
     .replace(/\?.*/, '')

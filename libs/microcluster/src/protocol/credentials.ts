@@ -47,6 +47,8 @@ export type LoginLink = z.output<typeof loginLinkSchema>;
 export const loginRequestSchema = z.object({
   /** A login code, a hand-over code, or a link that contains one. */
   code: text,
+  /** One of the `renewals` of a hand-over code. */
+  renewal: text.optional(),
 });
 
 /** A session, or any other caller of `GET /core/1.0/sessions/current`. */
@@ -80,8 +82,17 @@ export const sessionRevocationSchema = z.object({
 });
 export type SessionRevocation = z.output<typeof sessionRevocationSchema>;
 
+/** By how much each renewal extends a hand-over code. */
+export const HAND_OVER_RENEWAL_MS = 5 * 60_000;
+
 /** A link that continues the caller's session on another member. */
-export const handOverSchema = z.object({ member: z.string(), url: z.string(), expires_at: time });
+export const handOverSchema = z.object({
+  member: z.string(),
+  url: z.string(),
+  expires_at: time,
+  /** Secrets that postpone the expiry: the first by five minutes, the second by ten, and so on. Version 0.6 omits them. */
+  renewals: z.array(z.string()).optional(),
+});
 export type HandOver = z.output<typeof handOverSchema>;
 
 /** Body of `POST /core/1.0/api-tokens`. */

@@ -52,6 +52,31 @@ it('rejects a hand-over code after ten minutes, and shows the clock', async () =
   );
 });
 
+it('accepts a renewed hand-over code once, and for at most ten minutes', async () => {
+  freezeDate();
+  const { sessions, sessionTransfers, peers } = await openMember();
+  peers.managementUrls = async () => new Map([['n1', '/']]);
+  const { claims } = await sessions.issue(GRANT);
+  const issue = async () => (await sessionTransfers.issue(claims, new AbortController().signal))[0];
+  const [{ url, renewals }, other] = [await issue(), await issue()];
+  const redeem = (renewal?: string) => sessionTransfers.redeem(url.split('#code=')[1], renewal);
+
+  vi.setSystemTime(claims.signed_at + 60 * 60_000);
+  await expect(redeem()).rejects.toThrow('link expired');
+  // This is the renewal that a link had ten minutes ago.
+  await expect(redeem(renewals[9])).rejects.toThrow('link expired');
+  for (const wrong of ['', other.renewals[11]])
+    await expect(redeem(wrong)).rejects.toThrow('was changed');
+  expect((await redeem(renewals[11])).claims.expires_at).toBe(claims.expires_at);
+  await expect(redeem(renewals[11])).rejects.toThrow('already used');
+
+  vi.setSystemTime(claims.expires_at - 1);
+  const last = () => sessionTransfers.redeem(other.url.split('#code=')[1], other.renewals.at(-1));
+  expect((await last()).claims.id).toBe('a');
+  vi.setSystemTime(claims.expires_at);
+  await expect(last()).rejects.toThrow('session expired');
+});
+
 it.each(['server', 'cluster'])(
   'ends sessions and login links when the %s certificate is rotated',
   async (name) => {

@@ -158,12 +158,13 @@ export class SessionsEndpoints {
     signal,
     audit,
   }: CoreRequest): Promise<Login> {
-    const code = pastedCode(parseValue(loginRequestSchema, body, 'login').code);
+    const login = parseValue(loginRequestSchema, body, 'login');
+    const code = pastedCode(login.code);
     const isHandOver = code.startsWith(PREFIXES.handOver);
     const method = isHandOver ? 'hand-over' : 'login link';
     try {
       const { token, claims } = await (isHandOver
-        ? this.sessionTransfers.redeem(code)
+        ? this.sessionTransfers.redeem(code, login.renewal)
         : this.links.redeem(code, signal));
       const actor = await this.actors.confirm(claims);
       audit({ actor, target: claims.id, detail: method });
