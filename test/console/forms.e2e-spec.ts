@@ -141,12 +141,14 @@ it('creates an API token with chosen scopes and an expiry, and shows errors besi
   await click(page, 'Create token');
   await expect(scopes.getByRole('alert')).toShow('at least one scope');
   await field(page, 'backup').check();
-  await page.getByRole('combobox', { name: 'Expires' }).selectOption('After 30 days');
-  await click(page, 'Create token');
-  await expect(invalidField(page)).toShow(/^Expires.*cannot outlast the session/);
+  const expires = page.getByRole('combobox', { name: 'Expires' });
+  expect(await expires.getByRole('option').allInnerTexts()).toEqual([
+    'With your session',
+    'After 1 hour',
+  ]);
   await expectUsable(page);
 
-  await page.getByRole('combobox', { name: 'Expires' }).selectOption('After 1 hour');
+  await expires.selectOption('After 1 hour');
   await expect(page.getByRole('dialog')).toShow('create nightly --scopes backup --expire-after 1h');
   await click(page, 'Create token');
 
@@ -155,6 +157,27 @@ it('creates an API token with chosen scopes and an expiry, and shows errors besi
   const token = tokens.find(({ name }) => name === 'nightly');
   expect(token.scopes).toEqual(['backup']);
   expect(Date.parse(token.expires_at) - Date.parse(token.created_at)).toBe(3_600_000);
+});
+
+it('offers a user every lifetime, and marks an expired API token', async ({ page }) => {
+  await member.control('api-tokens', 'create', 'lasting', '--scopes', 'viewer');
+  await member.control(
+    'api-tokens',
+    'create',
+    'brief',
+    '--scopes',
+    'viewer',
+    '--expire-after',
+    '1s',
+  );
+  await page.goto(url);
+  await logIn(page, 'carol', await addUser('carol'));
+  await visit(page, 'Access');
+
+  await expect(page.getByRole('row', { name: 'brief' })).toShow('Expired');
+  await expect(page.getByRole('row', { name: 'lasting' })).not.toShow('Expired');
+  await click(page, 'Create API token');
+  expect(await page.getByRole('combobox', { name: 'Expires' }).getByRole('option').count()).toBe(7);
 });
 
 it('prefills a form, keeps line breaks, reads a file, and shows an error beside its field', async ({

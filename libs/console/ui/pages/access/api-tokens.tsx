@@ -4,10 +4,11 @@ import { useSignal } from '@preact/signals';
 import { KeyRound } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { path, request } from '../../api/client.js';
+import { clockOffsetMs, now } from '../../api/clock.js';
 import { useResource } from '../../api/resource.js';
 import { session } from '../../api/session.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
-import { Badges } from '../../components/badge.js';
+import { Badge, Badges } from '../../components/badge.js';
 import { Copyable } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
 import { Field } from '../../components/field.js';
@@ -35,7 +36,7 @@ const COLUMNS: readonly Column<ApiToken>[] = [
     title: 'Name',
     render: (token) => (
       <>
-        <strong>{token.name}</strong>{' '}
+        <strong>{token.name}</strong> <ExpiredBadge token={token} />{' '}
         <small>
           Created by {token.created_by} <Time value={token.created_at} />
         </small>
@@ -86,6 +87,10 @@ function CreateDialog(): JSX.Element {
   const isUser = session.value?.is_user === true;
   const limit = isUser ? undefined : (session.value?.expires_at ?? undefined);
   const flags = lifetime.value === undefined ? [] : ['--expire-after', lifetime.value.flag];
+  // Keep the chosen lifetime when it becomes too long, so that the member rejects it and the choice does not change unseen.
+  const possible = LIFETIMES.filter(
+    (it) => it === lifetime.value || limit === undefined || it.seconds * 1_000 < msUntil(limit),
+  );
   return (
     <ActionDialog
       title="Create an API token"
@@ -131,7 +136,7 @@ function CreateDialog(): JSX.Element {
           }}
         >
           <option value="">{limit === undefined ? 'Never' : 'With your session'}</option>
-          {LIFETIMES.map(({ flag, seconds }) => (
+          {possible.map(({ flag, seconds }) => (
             <option key={flag} value={flag}>
               After {formatDuration(seconds * 1_000)}
             </option>
@@ -157,6 +162,16 @@ function RevokeDialog({ name }: { readonly name: string }): JSX.Element {
       <p>Scripts that use it stop working. A member that is cut off learns of revocations late.</p>
     </ActionDialog>
   );
+}
+
+function ExpiredBadge({ token }: { readonly token: ApiToken }): JSX.Element | null {
+  const isExpired = token.expires_at !== null && msUntil(token.expires_at) <= 0;
+  return isExpired ? <Badge tone="warning">Expired</Badge> : null;
+}
+
+/** By the member's clock. */
+function msUntil(time: string): number {
+  return Date.parse(time) - now.value - clockOffsetMs.value;
 }
 
 function timeOrNever(time: string | null): JSX.Element {
