@@ -123,7 +123,9 @@ describe('Data', () => {
     await run(page, 'UPDATE counted SET value = value + 1');
     await button(page, 'Run and commit').click();
 
-    await expect(panel(page, 'Results')).toShow('The outcome is unknown');
+    await expect(panel(page, 'Results')).toShow(
+      'The outcome is unknown. Any of the statements may have been committed.',
+    );
     expect(await valueIn(member, 'counted')).toContain('101');
   });
 

@@ -8,6 +8,7 @@ const CHANGE_TIMEOUT_MS = 60_000;
 /** For a change that runs the application's code. The member continues for as long as the page waits. */
 export const APPLICATION_TIMEOUT_MS = 60 * 60_000;
 
+const OUTAGE = 'The database is unavailable on this member.';
 const DATABASE_REASONS = new Set(['NO_LEADER', 'DATABASE_STARTING', 'UPGRADE_IN_PROGRESS']);
 
 /** Whether the serving member's last test query failed. The shell keeps it current. */
@@ -153,10 +154,15 @@ export function isDatabaseUnavailable(error: unknown): boolean {
   return error instanceof ApiError && error.isDatabaseUnavailable;
 }
 
-/** The text to show for an error. */
+/** The text to show for an error. It always includes the error's message, which may say what has been changed. */
 export function messageOf(error: unknown): string {
-  if (isDatabaseUnavailable(error)) return 'The database is unavailable on this member.';
   const text = error instanceof Error ? error.message : String(error);
   const message = withCommandName(text.replace(/`([\w.+-]+ctl [^`]*)`/g, '“$1”'));
-  return /[.!?]$/.test(message) ? message : `${message}.`;
+  const sentence = /[.!?]$/.test(message) ? message : `${message}.`;
+  return isDatabaseUnavailable(error) ? `${OUTAGE} ${sentence}` : sentence;
+}
+
+/** The text to show for a failed load. A load changes nothing, so an outage needs no details. */
+export function messageOfLoad(error: unknown): string {
+  return isDatabaseUnavailable(error) ? OUTAGE : messageOf(error);
 }

@@ -8,27 +8,52 @@ import { withValues } from './field.js';
 import { ErrorBoundary } from './panel.js';
 
 const current = signal<{ readonly key: number; readonly dialog: VNode } | undefined>(undefined);
+/** The dialogs that appear when the current one closes, oldest first. */
+const waiting: VNode[] = [];
 let lastKey = 0;
+
+// A dialog belongs to the address at which it was opened. The browser keeps a page that it has left for Back.
+addEventListener('popstate', closeDialog);
+addEventListener('pagehide', closeAll);
 
 /** Shows a component that renders a `<Dialog>`, in place of the one that is open. */
 export function openDialog(dialog: VNode): void {
   current.value = { key: ++lastKey, dialog };
 }
 
+/** Returns a function that tells whether the dialog that is open now is still open. */
+export function watchDialog(): () => boolean {
+  const watched = current.peek();
+  return () => current.peek() === watched;
+}
+
+/** Shows a dialog as soon as no other one is open. */
+export function queueDialog(dialog: VNode): void {
+  if (current.peek() === undefined) openDialog(dialog);
+  else waiting.push(dialog);
+}
+
 export function closeDialog(): void {
-  current.value = undefined;
+  const next = waiting.shift();
+  if (next === undefined) current.value = undefined;
+  else openDialog(next);
+}
+
+function closeAll(): void {
+  waiting.length = 0;
+  closeDialog();
 }
 
 export function DialogHost(): JSX.Element {
   // Close the dialog with the session, because it may show a secret.
-  useEffect(() => closeDialog, []);
+  useEffect(() => closeAll, []);
   return <ErrorBoundary key={current.value?.key}>{current.value?.dialog}</ErrorBoundary>;
 }
 
 export interface DialogProps {
   readonly title: string;
   readonly wide?: boolean;
-  /** Keeps the dialog open, because a change is in progress. */
+  /** Disables the ways to close the dialog, except Back, because a change is in progress. */
   readonly busy?: boolean;
   /** The buttons. Default: one that closes the dialog. */
   readonly footer?: ComponentChildren;

@@ -1,7 +1,7 @@
 /** The loading, empty and error states of a panel. */
 import { CloudOff, Database, Inbox, type LucideIcon } from 'lucide-preact';
 import type { ComponentChildren, JSX } from 'preact';
-import { isDatabaseDown, isDatabaseUnavailable, messageOf } from '../api/client.js';
+import { isDatabaseDown, isDatabaseUnavailable, messageOfLoad } from '../api/client.js';
 import type { Resource } from '../api/resource.js';
 import { isDisconnected } from '../api/session.js';
 import { formatTime } from '../format.js';
@@ -45,7 +45,7 @@ export function Failure(props: {
     <div role="alert">
       <Empty icon={CloudOff} title="Not available">
         <p>
-          <Advice text={messageOf(props.error)} />
+          <Advice text={messageOfLoad(props.error)} />
         </p>
         <Button small onClick={props.onRetry}>
           Try again
@@ -79,7 +79,7 @@ export function Loaded<T>(props: {
     <>
       {isStale && (
         <Notice tone={isWaiting ? 'neutral' : 'warning'}>
-          Last updated {formatTime(resource.loadedAt)}. {!isWaiting && messageOf(error)}
+          Last updated {formatTime(resource.loadedAt)}. {!isWaiting && messageOfLoad(error)}
         </Notice>
       )}
       <div class={isStale ? 'loaded stale' : 'loaded'}>{props.children(data)}</div>

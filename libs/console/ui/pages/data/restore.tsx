@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { messageOf } from '../../api/client.js';
 import { isDisconnected } from '../../api/session.js';
-import { ActionButton, ActionError } from '../../components/action.js';
+import { ActionButton, ActionError, NO_RESPONSE } from '../../components/action.js';
 import { Button } from '../../components/button.js';
 import { Command } from '../../components/command.js';
 import { openDialog } from '../../components/dialog.js';
@@ -90,6 +90,7 @@ function RestoreState({ current }: { readonly current: Restore }): JSX.Element {
     );
   }
   const { sent, total } = current;
+  if (sent >= total && isDisconnected.value) return <ActionError error={NO_RESPONSE} />;
   if (sent >= total) return <Progress label="Verifying and restoring" fraction={undefined} />;
   return (
     <Progress

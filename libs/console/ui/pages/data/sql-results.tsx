@@ -3,7 +3,8 @@ import type { StatementPreview } from '@microcluster/nest/client';
 import { SquareTerminal } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { ApiError, messageOf } from '../../api/client.js';
-import { ActionError } from '../../components/action.js';
+import { isDisconnected } from '../../api/session.js';
+import { ActionError, NO_RESPONSE } from '../../components/action.js';
 import { Command } from '../../components/command.js';
 import { Dialog } from '../../components/dialog.js';
 import { Notice } from '../../components/notice.js';
@@ -35,7 +36,7 @@ export function SqlResults({ run }: { readonly run: SqlRun | undefined }): JSX.E
 }
 
 function Outcome({ run }: { readonly run: SqlRun }): JSX.Element {
-  if (run.state === 'running') return <Loading />;
+  if (run.state === 'running' && !(run.mayWrite && isDisconnected.value)) return <Loading />;
   if (run.state !== 'done') {
     return (
       <div class="padded">
@@ -59,9 +60,21 @@ function Problem({ run }: { readonly run: SqlRun }): JSX.Element {
   if (run.state === 'unconfirmed') {
     return <Notice>This query writes, and you have not confirmed it. Nothing was changed.</Notice>;
   }
-  const error = run.state === 'failed' ? run.error : new ApiError('You canceled the query', 0);
-  if (run.mayWrite) return <ActionError error={error} />;
-  return <Notice tone={run.state === 'failed' ? 'critical' : 'info'}>{messageOf(error)}</Notice>;
+  const error = errorOf(run);
+  if (!run.mayWrite) {
+    return <Notice tone={run.state === 'failed' ? 'critical' : 'info'}>{messageOf(error)}</Notice>;
+  }
+  // Only a response of the member says which statements were committed.
+  const isLost = error instanceof ApiError && error.status === 0;
+  const effect = run.query.transaction
+    ? 'Either all statements were committed, or none.'
+    : 'Any of the statements may have been committed.';
+  return <ActionError error={error} {...(isLost && { effect })} />;
+}
+
+function errorOf(run: SqlRun): unknown {
+  if (run.state === 'failed') return run.error;
+  return run.state === 'running' ? NO_RESPONSE : new ApiError('You canceled the query', 0);
 }
 
 function Result(props: { readonly label: string; readonly result: StatementPreview }): JSX.Element {
