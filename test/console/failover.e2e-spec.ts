@@ -1,11 +1,12 @@
 /** What the console says, and how it continues, when a member or the quorum is lost during its work. */
 import { join } from 'node:path';
-import { untilAbort } from '@microcluster/dqlite/until-abort';
+import { freeAddress } from '@microcluster/dqlite/free-address';
 import type { Page } from 'playwright-core';
 import { beforeEach, expect, onTestFinished } from 'vitest';
+import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import type { ConsoleCluster } from './support/cluster.js';
-import { it, visit } from './support/harness.js';
+import { loginLink, type ConsoleCluster } from './support/cluster.js';
+import { it, redeem, visit } from './support/harness.js';
 
 /** An expression that keeps the leader busy for some tens of milliseconds. It reads the column `n`. */
 const SLOW = 'length(hex(zeroblob(20000000 + n)))';
@@ -126,39 +127,26 @@ it('names the committed statements when the quorum is lost during a script', asy
   expect(outcome === 'failed' ? [0] : [0, 1]).toContain((await progress()) - Number(committed));
 });
 
-it('says that nothing has changed when the leader dies during a restore', async ({
-  cluster,
-  page,
-  logIn,
-}) => {
-  const leader = await cluster.leader();
-  const member = cluster.member(leader.name === 'c1' ? 2 : 1);
-  const file = join(cluster.directory, 'slow.mcb');
-  await member.control(
-    'sql',
-    `CREATE TABLE slow (n CHECK (${SLOW}));
-     WITH RECURSIVE i(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM i LIMIT 80) INSERT INTO slow SELECT n FROM i`,
-  );
+it('says that nothing has changed when the leader dies during a restore', async ({ page }) => {
+  const program = join(import.meta.dirname, 'support/restore-application.mjs');
+  await using cluster = await DaemonCluster.prepare(3, { program });
+  const [leader, member, third] = cluster.members;
+  member.nextEnvironment['CONSOLE_ADDRESS'] = await freeAddress();
+  await Promise.all(cluster.members.map((daemon) => daemon.start()));
+  await leader.bootstrap();
+  for (const joiner of [member, third]) await cluster.join(joiner);
+  await cluster.settled();
+  const file = join(cluster.directory, 'empty.mcb');
   await member.control('backup', file);
-  await member.control('sql', 'DELETE FROM slow');
-  await logIn({ member, scopes: 'backup,restore' });
+  await member.control('sql', `INSERT INTO notes VALUES ('kept')`);
+  await redeem(page, await loginLink(member, { scopes: 'backup,restore' }));
   await page.locator('input[type=file]').setInputFiles(file);
-  await page.getByRole('checkbox', { name: 'Replace all data' }).check({ timeout: 60_000 });
+  await page.getByRole('checkbox', { name: 'Replace all data' }).check();
   await button(page, 'Restore').click();
 
-  // A write waits this long only while the restore's transaction is open. The restoring member is busy before that too.
-  const isLocked = async (): Promise<boolean> => {
-    const write = leader.request('POST', '/core/control/sql', {
-      query: 'DELETE FROM slow WHERE 0',
-    });
-    return !(await untilAbort(write, AbortSignal.timeout(2_000)));
-  };
-  await expect.poll(isLocked, { timeout: 60_000 }).toBe(true);
+  await expect.poll(() => member.log(), { timeout: 60_000 }).toContain('The restore has begun');
   await leader.kill();
 
-  const alert = panel(page, 'Restore').getByRole('alert');
-  await alert.waitFor({ timeout: 45_000 });
-  await expect(alert).toShow('Nothing has changed. Try again.');
-  await cluster.restore();
-  expect(await valueOf(member, 'SELECT count(*) FROM slow')).toBe(0);
+  await expect(panel(page, 'Restore').getByRole('alert')).toShow('Nothing has changed. Try again.');
+  expect(await member.control('sql', 'SELECT text FROM notes')).toContain('kept');
 });
