@@ -79,12 +79,14 @@ function useAction({ title, run: change }: ActionDialogProps) {
   const failure = useSignal<unknown>(undefined);
   // A dialog can replace its form and stay open, so only the form knows whether it can show an error.
   const form = useRef<'shown' | 'gone' | 'gone-as-unknown'>('shown');
-  useLayoutEffect(
-    () => () => {
+  useLayoutEffect(() => {
+    const isOpen = watchDialog();
+    return () => {
       form.current = isDisconnected.peek() ? 'gone-as-unknown' : 'gone';
-    },
-    [],
-  );
+      const looksCanceled = isPending.peek() && form.current === 'gone' && !isOpen();
+      if (looksCanceled) showToast(`“${title}” is still running.`);
+    };
+  }, []);
   const run = async (values: FormData): Promise<void> => {
     const isOpen = watchDialog();
     const sessionId = session.peek()?.id;

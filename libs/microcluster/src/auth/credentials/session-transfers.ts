@@ -25,7 +25,7 @@ const CODE_LIFETIME_MS = 10 * 60_000;
 const MAX_RENEWALS = SESSION_LIFETIME_MS / HAND_OVER_RENEWAL_MS;
 /** 128 bits in hexadecimal. */
 const RENEWAL_LENGTH = 32;
-/** How many unexpired codes of one session a member redeems. It must remember each of them. */
+/** How many codes of one session a member redeems. It must remember each of them. */
 const MAX_REDEEMED = 100;
 
 export interface SessionTransfersDeps {
@@ -72,18 +72,17 @@ export class SessionTransfers {
     if (target !== self)
       throw loginRequired(`This link works only on "${target}", not on "${self}"`);
     if (now >= expires_at) throw loginRequired(expiryText('This link', expires_at, { self, now }));
-    const redeemed = (store.sessions.get(claims.id)?.redeemed ?? []).filter(
-      (earlier) => earlier.expires_at > now,
-    );
+    const redeemed = store.sessions.get(claims.id)?.redeemed ?? [];
     if (redeemed.some((earlier) => earlier.nonce === nonce)) {
       throw loginRequired('This link was already used');
     }
     if (redeemed.length >= MAX_REDEEMED) {
       throw loginRequired(
-        `This session has moved to "${self}" ${MAX_REDEEMED} times in ten minutes`,
+        `This session has moved to "${self}" ${MAX_REDEEMED} times; log in again`,
       );
     }
-    return sessions.issue(claims, [...redeemed, { nonce, expires_at }]);
+    // A later renewal would make the code valid again, so it counts as used until the session ends.
+    return sessions.issue(claims, [...redeemed, { nonce, expires_at: claims.expires_at }]);
   }
 }
 

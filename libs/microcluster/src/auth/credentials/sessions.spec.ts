@@ -69,6 +69,8 @@ it('accepts a renewed hand-over code once, and for at most ten minutes', async (
     await expect(redeem(wrong)).rejects.toThrow('was changed');
   expect((await redeem(renewals[11])).claims.expires_at).toBe(claims.expires_at);
   await expect(redeem(renewals[11])).rejects.toThrow('already used');
+  vi.setSystemTime(claims.signed_at + 80 * 60_000);
+  await expect(redeem(renewals[15])).rejects.toThrow('already used');
 
   vi.setSystemTime(claims.expires_at - 1);
   const last = () => sessionTransfers.redeem(other.url.split('#code=')[1], other.renewals.at(-1));

@@ -160,11 +160,12 @@ export class SessionsEndpoints {
   }: CoreRequest): Promise<Login> {
     const login = parseValue(loginRequestSchema, body, 'login');
     const code = pastedCode(login.code);
+    const renewal = login.renewal ?? /&renewal=(\w+)/.exec(login.code)?.[1];
     const isHandOver = code.startsWith(PREFIXES.handOver);
     const method = isHandOver ? 'hand-over' : 'login link';
     try {
       const { token, claims } = await (isHandOver
-        ? this.sessionTransfers.redeem(code, login.renewal)
+        ? this.sessionTransfers.redeem(code, renewal)
         : this.links.redeem(code, signal));
       const actor = await this.actors.confirm(claims);
       audit({ actor, target: claims.id, detail: method });

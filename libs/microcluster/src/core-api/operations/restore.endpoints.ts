@@ -183,8 +183,9 @@ export class RestoreEndpoints {
       });
     } catch (cause) {
       if (isLeaderLost(cause)) {
-        const reason =
-          'This member lost its connection to the leader. Nothing has changed. Try again';
+        const reason = isDqliteError(databaseCauseOf(cause), 'NO_LEADER')
+          ? 'The cluster has no leader. Check that a majority of the voters is running. Nothing has changed. Try again'
+          : 'This member lost its connection to the leader. Nothing has changed. Try again';
         throw new MicroclusterError('UNAVAILABLE', { reason }, { cause });
       }
       // A canceled upload is not a bug in the daemon.

@@ -33,6 +33,8 @@ export interface ScriptPlan {
   readonly isDump: boolean;
   readonly createsTables: boolean;
   readonly hasRollback: boolean;
+  /** Whether it has a `ROLLBACK TO`. */
+  readonly hasPartialRollback: boolean;
   /** The application's tables that it creates or changes, in lowercase. */
   readonly tables: ReadonlySet<string>;
 }
@@ -125,6 +127,7 @@ export async function planScript(
     isDump: true,
     createsTables: false,
     hasRollback: false,
+    hasPartialRollback: false,
   };
   /** `isOff` is the setting of its writes so far. */
   let transaction: { readonly begin: number; isOff?: boolean } = { begin: 0 };
@@ -149,6 +152,7 @@ export async function planScript(
     if (creates || changesTable(step)) tables.add(step.target);
     plan.createsTables ||= creates;
     plan.hasRollback ||= step.control === 'rollback';
+    plan.hasPartialRollback ||= step.control === 'rollback to';
     plan.onlyLoads &&= isPartOfLoad(step);
     plan.isDump &&= isPartOfDump(step, plan.total);
   }

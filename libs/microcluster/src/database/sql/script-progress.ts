@@ -11,12 +11,21 @@ export class ScriptProgress {
   /** The last statement after which no transaction was open. */
   private settled = 0;
   private isCommitting = false;
+  /** Whether the current statement keeps the rows that it has changed before an error. */
+  private keepsRows = false;
 
-  constructor(private readonly plan: Pick<ScriptPlan, 'total' | 'hasRollback'>) {}
+  constructor(
+    private readonly plan: Pick<ScriptPlan, 'total' | 'hasRollback' | 'hasPartialRollback'>,
+  ) {}
 
-  /** Runs a COMMIT, or a write outside a transaction. */
-  async commit(work: () => Promise<void>): Promise<void> {
+  /**
+   * Runs a COMMIT, or a write outside a transaction.
+   *
+   * @param action the write's first words, such as `INSERT OR FAIL`
+   */
+  async commit(work: () => Promise<void>, action = ''): Promise<void> {
     this.isCommitting = true;
+    this.keepsRows = action.includes('OR FAIL');
     await work();
     this.isCommitting = false;
     this.hasCommitted = true;
@@ -36,8 +45,14 @@ export class ScriptProgress {
     // An error that is not the database's, such as a full disk for the result, can follow the commit.
     const isUnknown =
       this.isCommitting && (databaseCauseOf(error) ? reason === 'OUTCOME_UNKNOWN' : !isRejected);
-    if (!this.hasCommitted && !isUnknown) return isRejected ? undefined : 'Nothing was committed';
-    const exception = plan.hasRollback ? ', except for what the script rolled back' : '';
+    const isPartial = this.isCommitting && this.keepsRows && status === 409;
+    const failed = isPartial
+      ? 'failed, but has kept the rows that it changed before the error'
+      : 'failed';
+    if (!this.hasCommitted && !isUnknown && !isPartial)
+      return isRejected ? undefined : 'Nothing was committed';
+    const exception =
+      plan.hasRollback || plan.hasPartialRollback ? ', except for what the script rolled back' : '';
     return [
       this.hasCommitted
         ? range(1, settled, `was committed${exception}`)
@@ -46,7 +61,7 @@ export class ScriptProgress {
         ? [range(settled + 1, number, 'may or may not have been committed')]
         : [
             range(settled + 1, number - 1, 'was rolled back'),
-            range(Math.max(settled + 1, number), number, 'failed'),
+            range(Math.max(settled + 1, number), number, failed),
           ]),
       range(number + 1, plan.total, 'did not run'),
     ]

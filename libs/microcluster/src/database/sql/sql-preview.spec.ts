@@ -178,6 +178,17 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
     expect(await names()).toEqual(['a', 'b']);
   });
 
+  it('name what OR FAIL has kept, and what ROLLBACK TO has undone', async () => {
+    const kept = await failureOf(`INSERT OR FAIL INTO t (name) VALUES ('b'), ('a')`);
+    const undone = await failureOf(
+      'SAVEPOINT s; DELETE FROM t; ROLLBACK TO s; RELEASE s; SELECT broken',
+    );
+
+    expect(kept.text).toContain('Statement 1 failed, but has kept the rows');
+    expect(undone.text).toContain('were committed, except for what the script rolled back');
+    expect(await names()).toEqual(['a', 'b']);
+  });
+
   it('do not count the statements of an open transaction as committed', async () => {
     const insert = (name: string) => `INSERT INTO t (name) VALUES ('${name}');`;
     const query = `${insert('b')} BEGIN; ${insert('c')} ${insert('a')} ${insert('d')} COMMIT`;
