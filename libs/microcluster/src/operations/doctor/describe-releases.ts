@@ -8,14 +8,15 @@ import {
   type ReleaseMember,
   type ReleaseState,
 } from './release-state.js';
+import { rolloutOf } from './upgrade-state.js';
 import type { UpgradeReport } from '../../protocol/upgrade-report.js';
 
 export function releasesOf(facts: Facts): OverviewReleases | null {
   const state = releaseStateOf(facts);
-  return state === undefined ? null : describeReleases(state);
+  return state === undefined ? null : describeReleases(state, rolloutOf(facts) !== undefined);
 }
 
-export function describeReleases(state: ReleaseState): OverviewReleases {
+export function describeReleases(state: ReleaseState, isRollout = false): OverviewReleases {
   const { phase, schemas, members } = state;
   const pending = describePending(schemas);
   // Releases may differ only in their API extensions.
@@ -29,7 +30,7 @@ export function describeReleases(state: ReleaseState): OverviewReleases {
       extensions.length === 0 ? [] : [{ name, extensions }],
     ),
     details: [
-      { label: 'Upgrade', text: describePhase(state) },
+      { label: 'Upgrade', text: describePhase(state, isRollout) },
       { label: 'Releases', text: describeMembers(state) },
       { label: 'Pending', text: pending === '' ? 'None' : pending },
       { label: 'Rollback', text: describeRollback(state) },
@@ -37,7 +38,11 @@ export function describeReleases(state: ReleaseState): OverviewReleases {
   };
 }
 
-export function describePhase({ phase, schemas, members }: ReleaseState): string {
+/** @param isRollout omits why members wait, because the operator of an update file cannot act on that */
+export function describePhase(
+  { phase, schemas, members }: ReleaseState,
+  isRollout = false,
+): string {
   const names = (matches: (member: ReleaseMember) => boolean): string =>
     abbreviatedList(members.filter(matches).map(({ name }) => name));
   const behind = names(({ isBehind }) => isBehind);
@@ -65,7 +70,7 @@ export function describePhase({ phase, schemas, members }: ReleaseState): string
       return `A contract migration failed on ${names(({ upgrade }) => upgrade?.contract_failure !== undefined)}; the members keep serving, and the leader retries it`;
     case 'waiting': {
       const [reason] = members.flatMap(({ upgrade }) => upgrade?.waiting_reason ?? []);
-      return `The upgraded members wait for ${behind || 'the migrations'}${reason === undefined ? '' : `, because ${reason}`}`;
+      return `The upgraded members wait for ${behind || 'the migrations'}${reason === undefined || isRollout ? '' : `, because ${reason}`}`;
     }
     case 'failed':
       return `A migration cannot be applied on ${names(({ activity }) => activity === 'failed')}`;

@@ -146,12 +146,13 @@ function effectsOf(
     members.filter(({ isVoter }) => isVoter).length >= MIN_VOTERS &&
     members.filter(({ report }) => report?.is_witness !== true).length > 1;
   const online = reason === null && isRedundant;
+  // Omit the reason, which only the application's developer can act on.
   const outage =
     reason === null
       ? 'The cluster has too few members to serve while one restarts, so there is a short outage'
-      : `There is an outage from the moment the last member stops until the migrations have run, because ${reason}`;
+      : 'There is an outage, because this release and the installed one cannot run side by side. It lasts from the moment the last member stops until the database is converted';
   const contracts = hasContracts
-    ? '. The remaining migrations then run, and the previous release cannot start any more'
+    ? '. The conversion of the database is then completed, and the previous release cannot start any more'
     : '';
   return {
     dry_run: summary,
@@ -164,7 +165,7 @@ function effectsOf(
     rollback:
       reason === null
         ? `The update can be rolled back until the last member has stayed up${contracts}`
-        : 'The update can be rolled back until the last member starts, or if the migrations fail. Once they have run, a rollback is impossible',
+        : 'The update can be rolled back until the last member starts, or if the conversion of the database fails. Once it has succeeded, a rollback is impossible',
     backup: hasBackups
       ? 'The cluster takes a backup first, and installs nothing if that fails'
       : 'Automatic backups are off, so the cluster takes a backup first only if it has another destination',
