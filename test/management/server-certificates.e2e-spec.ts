@@ -3,6 +3,7 @@ import { ManagementServer } from '@microcluster/nest';
 import { TestCluster } from '@microcluster/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { generateKeyPair } from '../../libs/microcluster/dist/state/certificates/generate.js';
+import { datedIssuer } from '../../libs/microcluster/src/cluster/certificates/certificate.fixture.js';
 import { issueCertificate } from '../support/issued-certificates.js';
 import { ManagedApplication, ManagementClient } from './support.js';
 
@@ -41,7 +42,13 @@ it('changes nothing for a wrong key, an expired certificate or another server', 
   await expect(install({ ...valid, privateKey: other.privateKey })).rejects.toThrow(
     'does not belong',
   );
-  await expect(install(expired)).rejects.toThrow('The certificate expired at');
+  await expect(install(expired)).rejects.toThrow(/The certificate .*Dns.Home.arpa.* expired at/);
+  const { key, issue } = datedIssuer();
+  const chain =
+    issue('dns', 'Lower CA') + issue('Lower CA', 'Upper CA') + issue('Upper CA', 'Root', -20);
+  await expect(install({ certificate: chain, privateKey: key })).rejects.toThrow(
+    /the intermediate certificate .*Upper CA.* expired on/,
+  );
   await expect(install(valid, ['web', 'cluster'])).rejects.toThrow('is not a server with TLS');
 
   expect(before).toMatchObject([{ server: 'management', issuer: null }, { server: 'web' }]);

@@ -1,4 +1,5 @@
 /** Rotates a certificate on all members in two phases, so that no request fails during the rotation. */
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { isGoPeer } from '../../client/peer-kind.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -18,6 +19,7 @@ import {
   requireMajority,
   type Readiness,
 } from './announcement.js';
+import { requireValidIssuers } from './check-key-pair.js';
 import { KeyRecipients, type KeyRecipientsDeps } from './key-recipients.js';
 import { RESET_SUFFIX, type PendingCertificateUpdates } from './pending-certificate-updates.js';
 import type { LocalCertificates } from './local-certificates.js';
@@ -90,7 +92,11 @@ export class CertificateRotation {
   ): Promise<RotationReport> {
     const { local, failpoints, logger } = this.deps;
     const pair = await local.check(name, wire);
-    if (fanOut) local.requireNoMemberKey(name, pair);
+    // Only before the distribution, because a member that catches up must accept what the others have.
+    if (fanOut) {
+      local.requireNoMemberKey(name, pair);
+      requireValidIssuers(name, pair, currentDate());
+    }
     if (!fanOut || !this.deps.isOpen()) {
       if (fanOut) logger.warn({ event: 'certificate-replaced-only-here', certificate: name });
       await local.replace(name, pair, replaces);

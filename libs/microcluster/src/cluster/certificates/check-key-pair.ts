@@ -5,6 +5,8 @@ import { alternativeNamesOf } from '@microcluster/dqlite/internal/dialing';
 import { badRequest } from '../../errors/microcluster-error.js';
 import { certificateBlocks, labelsIn } from '../../protocol/pem.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
+import { commonNameIn, parseCertificates } from '../../state/certificates/browser-support.js';
+import { chainOf } from '../../state/certificates/chain.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { dnsNamesOf, isWithinValidity, keyPairProblem } from '../../state/certificates/inspect.js';
 import { checkHandshake, type Role } from './handshake-check.js';
@@ -42,10 +44,11 @@ export function checkKeyPair(
     keyPairProblem(pair) ?? caFault(pair) ?? useFault(pair) ?? nameFault(pair, requirements);
   if (fault !== undefined) throw badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
   if (!isWithinValidity(pair.certificate, requirements.now)) {
-    const { validFrom, validTo } = new X509Certificate(pair.certificate);
+    const { subject, validFrom, validTo } = new X509Certificate(pair.certificate);
+    const state = requirements.now < new Date(validFrom) ? 'is not valid yet' : 'has expired';
     throw badRequest(
       `Failed to load TLS certificate "${name}": it is valid from ${validFrom} to ${validTo}, and the local ` +
-        `time is ${requirements.now.toISOString()}`,
+        `time is ${requirements.now.toISOString()}, so the certificate "${commonNameIn(subject)}" ${state}`,
     );
   }
   return pair;
@@ -64,8 +67,32 @@ export async function checkNewKeyPair(
 ): Promise<KeyPair> {
   const pair = checkKeyPair(name, wire, requirements);
   const fault = await checkHandshake(pair, role);
-  if (fault !== undefined) throw badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
-  return pair;
+  if (fault === undefined) return pair;
+  // The handshake's error does not say which certificate has the wrong dates.
+  requireValidIssuers(name, pair, requirements.now);
+  throw badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
+}
+
+/**
+ * Checks the dates of the issuers that a server would send. Members verify only the first, but other clients verify
+ * all. The root CA of an intermediate one is exempt, because clients use their own copy.
+ *
+ * @throws MicroclusterError `BAD_REQUEST`, with the name of the certificate
+ */
+export function requireValidIssuers(name: string, pair: KeyPair, now: Date): void {
+  const [leaf, ...others] = parseCertificates([pair.certificate, pair.ca ?? '']);
+  const issuers = leaf === undefined ? [] : chainOf(leaf, others, now).slice(1);
+  for (const [position, issuer] of issuers.entries()) {
+    const isRoot = issuer.subject === issuer.issuer;
+    if ((isRoot && position > 0) || isWithinValidity(issuer.toString(), now)) continue;
+    const [from, to] = [new Date(issuer.validFrom), new Date(issuer.validTo)];
+    const fault =
+      now < from ? `is not valid until ${from.toISOString()}` : `expired on ${to.toISOString()}`;
+    throw badRequest(
+      `Failed to load TLS certificate "${name}": the ${isRoot ? 'root' : 'intermediate'} certificate ` +
+        `"${commonNameIn(issuer.subject)}" ${fault}; get the current chain from your CA`,
+    );
+  }
 }
 
 /** Converts a key pair to its API representation. */

@@ -78,7 +78,8 @@ export class ServerCertificates {
     const pair = keyPairIn(decoded, password);
     const described = describe(pair.certificate);
     if (expiryOf(pair.certificate) < currentDate()) {
-      const reason = `The certificate expired at ${described.expires_at}; get a new one from your CA`;
+      const name = commonNameIn(new X509Certificate(pair.certificate).subject);
+      const reason = `The certificate "${name}" expired at ${described.expires_at}; get a new one from your CA`;
       throw inField('certificate', badRequest(reason));
     }
     const problems = browserProblems(pair, systemCas);

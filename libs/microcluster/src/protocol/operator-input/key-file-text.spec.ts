@@ -1,4 +1,5 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { SAMPLE_CERTIFICATE } from '../certificate.fixture.js';
 import { decodeKeyFile } from './key-file-text.js';
@@ -43,4 +44,21 @@ describe('a file with certificates or a key', () => {
     const keyStore = Buffer.from('feedfeed000000020000000100000001', 'hex');
     expect(() => decodeKeyFile(keyStore, 'a.jks')).toThrow(/^a\.jks is not PEM, .*keytool/);
   });
+});
+
+it.each([
+  ['ZIP', Buffer.from('504b030414000000', 'hex')],
+  ['ZIP', Buffer.from('504b050600000000', 'hex')],
+  ['gzip', gzipSync(SAMPLE_CERTIFICATE)],
+  ['Zstandard', zstdCompressSync(SAMPLE_CERTIFICATE)],
+  ['bzip2', Buffer.from('BZh91AY&SY')],
+  ['xz', Buffer.from('fd377a585a000004', 'hex')],
+  ['7z', Buffer.from('377abcaf271c0004', 'hex')],
+  ['RAR', Buffer.from('526172211a070100', 'hex')],
+  ['CAB', Buffer.from('4d53434600000000', 'hex')],
+  ['tar', Buffer.from(`${'0.crt'.padEnd(257, '\0')}ustar\0${SAMPLE_CERTIFICATE}`)],
+])('advises to unpack a %s archive', (format, bytes) => {
+  expect(() => decodeKeyFile(bytes, 'download')).toThrow(
+    `download is an archive (${format}). Unpack it`,
+  );
 });

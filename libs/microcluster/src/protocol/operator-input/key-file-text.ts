@@ -8,14 +8,35 @@ const SEQUENCE = 0x30;
 const LONG_FORM = 0x80;
 /** The DER encodings of a private key, most common first. */
 const KEY_FORMS = ['pkcs8', 'pkcs1', 'sec1'] as const;
+/** The formats in which CAs deliver files, each with the offset of its signatures. */
+const ARCHIVES = [
+  ['ZIP', 0, ['PK\x03\x04', 'PK\x05\x06', 'PK\x07\x08']],
+  ['gzip', 0, ['\x1f\x8b']],
+  ['bzip2', 4, ['1AY&SY']],
+  ['xz', 0, ['\xfd7zXZ']],
+  ['Zstandard', 0, ['\x28\xb5\x2f\xfd']],
+  ['7z', 0, ['7z\xbc\xaf']],
+  ['RAR', 0, ['Rar!\x1a']],
+  ['CAB', 0, ['MSCF\0']],
+  ['tar', 257, ['ustar\0', 'ustar  \0']],
+] as const;
 
 /**
  * Returns the content of a file as PEM. DER, the default export format on Windows, is converted.
  *
  * @param source names the input at the start of the error message
- * @throws InvalidValueError if the file is binary but is neither a certificate nor an unencrypted key
+ * @throws InvalidValueError if the file is an archive, or is binary but is neither a certificate nor an unencrypted key
  */
 export function decodeKeyFile(bytes: Buffer, source: string): string {
+  const [archive] =
+    ARCHIVES.find(([, at, signatures]) =>
+      signatures.some((it) => bytes.toString('latin1', at, at + it.length) === it),
+    ) ?? [];
+  if (archive !== undefined) {
+    throw new InvalidValueError(
+      `${source} is an archive (${archive}). Unpack it, and use the files that it contains`,
+    );
+  }
   const text = isDer(bytes) ? (certificateOf(bytes) ?? privateKeyOf(bytes)) : decodeText(bytes);
   if (text !== undefined && !text.includes('\0')) return text;
   throw new InvalidValueError(

@@ -31,7 +31,7 @@ export function browserProblems(
   pair: { readonly certificate: string; readonly ca?: string | undefined },
   rootCas: () => readonly string[],
 ): BrowserProblem[] {
-  const [leaf, ...others] = certificatesIn([pair.certificate, pair.ca ?? '']);
+  const [leaf, ...others] = parseCertificates([pair.certificate, pair.ca ?? '']);
   if (leaf === undefined) return [];
   // No client checks the signature of a root CA.
   const signed = [leaf, ...others.filter((it) => it.issuer !== it.subject)];
@@ -100,7 +100,7 @@ function chainProblem(
 ): BrowserProblem | undefined {
   const isIssuer = (candidate: X509Certificate): boolean => leaf.checkIssued(candidate);
   if (leaf.issuer === leaf.subject || others.some(isIssuer)) return undefined;
-  if (certificatesIn(rootCas()).some(isIssuer)) return undefined;
+  if (parseCertificates(rootCas()).some(isIssuer)) return undefined;
   return {
     kind: 'incomplete',
     problem: `The certificate of the issuer "${commonNameIn(leaf.issuer)}" is missing`,
@@ -109,7 +109,8 @@ function chainProblem(
   };
 }
 
-function certificatesIn(texts: readonly string[]): X509Certificate[] {
+/** Skips the certificates that cannot be parsed. */
+export function parseCertificates(texts: readonly string[]): X509Certificate[] {
   return texts.flatMap(certificateBlocks).flatMap((pem) => {
     try {
       return [new X509Certificate(pem)];

@@ -1,5 +1,6 @@
 /** Finds a key pair and its chain in the files that a CA or Windows has saved: PEM, DER, PKCS#7 and PKCS#12. */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import forge from 'node-forge';
 import { checkField, inField } from '../../errors/field-error.js';
 import { badRequest } from '../../errors/microcluster-error.js';
@@ -7,6 +8,7 @@ import { decodeKeyFile } from '../../protocol/operator-input/key-file-text.js';
 import { quoted } from '../../protocol/operator-input/typed-word.js';
 import { certificateBlocks, holdsPrivateKey, labelsIn, privateKeyIn } from '../../protocol/pem.js';
 import { childrenOf, derOf, nodeAt, parseDer, taggedChildOf, type Asn1 } from './asn1.js';
+import { chainOf } from './chain.js';
 import type { KeyPair } from './generate.js';
 import { readPkcs12 } from './pkcs12.js';
 
@@ -52,17 +54,11 @@ export function keyPairIn(files: readonly UploadedFile[], password = ''): KeyPai
     const key = keys.find((candidate) => leaf.checkPrivateKey(candidate));
     if (key === undefined) continue;
     const privateKey = key.export({ format: 'pem', type: 'pkcs8' }).toString();
-    return { certificate: chainOf(leaf, certificates).join(''), privateKey };
+    return { certificate: chainOf(leaf, certificates, currentDate()).join(''), privateKey };
   }
   const reason =
     'The private key does not belong to the certificate; choose the key with which you requested it';
   throw inField('key', badRequest(reason));
-}
-
-function chainOf(leaf: X509Certificate, all: readonly X509Certificate[]): X509Certificate[] {
-  const others = all.filter(({ fingerprint256 }) => fingerprint256 !== leaf.fingerprint256);
-  const issuer = leaf.checkIssued(leaf) ? undefined : others.find((it) => leaf.checkIssued(it));
-  return issuer === undefined ? [leaf] : [leaf, ...chainOf(issuer, others)];
 }
 
 function itemsIn({ name, bytes }: UploadedFile, password: string): Item[] {
