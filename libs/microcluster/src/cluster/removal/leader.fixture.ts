@@ -53,6 +53,7 @@ export function leaderOf(
     ...network,
     nodes,
     coreTables,
+    state: { certificatesPath: '/nonexistent' },
     calls: new RemovalCalls({ ...network, applications: network.peers }),
     failpoints: new Failpoints(),
     queue: new MembershipQueue(1),

@@ -30,6 +30,7 @@ export interface ReaperDeps extends Pick<
   'args' | 'identity' | 'runtime' | 'peers'
 > {
   readonly calls: RemovalDeps['calls'];
+  readonly state: RemovalDeps['state'];
   readonly failpoints: RemovalDeps['failpoints'];
   readonly args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'stateDir'>;
   readonly coreTables: Pick<CoreTables, 'read' | 'write'>;

@@ -1,8 +1,12 @@
 /** Tests removals that fail at each step and are retried, on the real tables and an in-memory cluster. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
+import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { Failpoints, FAILPOINTS_BY_OPERATION } from '../member/failpoints.js';
 import type { Tables } from '../records/core-tables.js';
 import { addPending, at, openTables, type FixtureTables } from '../records/tables.fixture.js';
@@ -71,6 +75,8 @@ class FakeCluster implements RemovalEffects {
     return this.effect('runPostRemove', () => []);
   }
 
+  certificatesPath = '/nonexistent';
+
   async remove(force: boolean, isWithdrawal = false) {
     const decision = decideRemoval({
       name: 'c2',
@@ -91,6 +97,7 @@ class FakeCluster implements RemovalEffects {
       coreTables: database.coreTables,
       failpoints: this.failpoints,
       identity,
+      state: { certificatesPath: this.certificatesPath },
       logger: silentLogger,
     };
     const { signal } = new AbortController();
@@ -208,6 +215,47 @@ describe('a removal', () => {
     cluster.isMember = false;
     await cluster.remove(true);
     expect(await tables.exposedKeys.list()).toEqual([{ key, how: 'removed', member: 'c2' }]);
+  });
+
+  describe('with installed certificates', () => {
+    async function install(cluster: FakeCluster, name: string) {
+      if (cluster.certificatesPath === '/nonexistent') {
+        cluster.certificatesPath = await mkdtemp(path.join(tmpdir(), 'certificates-'));
+        onTestFinished(() => rm(cluster.certificatesPath, { recursive: true }));
+      }
+      const pair = await generateKeyPair();
+      await writeKeyPair(cluster.certificatesPath, name, pair);
+      return publicKeyIdOf(pair.certificate);
+    }
+    const exposed = async () =>
+      new Set(
+        (await tables.exposedKeys.list()).flatMap((it) => (it.how === 'removed' ? it.key : [])),
+      );
+
+    it('records all keys of an unreachable member, but none that is installed before a retry', async () => {
+      const cluster = new FakeCluster();
+      const keys = [key, await install(cluster, 'management'), await install(cluster, 'web')];
+      cluster.isMember = false;
+      await cluster.remove(true);
+      await install(cluster, 'web');
+      await cluster.removeTarget({ name: 'c2', address: at(2), nodeId: 2n, isRetry: true }, true);
+      expect(await exposed()).toEqual(new Set(keys));
+    });
+
+    it('records that a reachable member has deleted them', async () => {
+      const cluster = new FakeCluster();
+      await install(cluster, 'management');
+      await cluster.remove(false);
+      expect(await exposed()).toEqual(new Set());
+    });
+  });
+
+  it('keeps the record of a dead member when its replacement or many other members leave', async () => {
+    await tables.exposedKeys.add({ key: String(key), how: 'removed', member: 'c2' });
+    await new FakeCluster().remove(false);
+    for (let number = 3; number < 110; number += 1)
+      await tables.exposedKeys.add({ key: String(key), how: 'left', member: `c${number}` });
+    expect(await tables.exposedKeys.list()).toContainEqual({ key, how: 'removed', member: 'c2' });
   });
 
   describe('of c3, which has joined with a token,', () => {

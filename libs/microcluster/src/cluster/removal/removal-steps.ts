@@ -5,7 +5,9 @@ import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
+import { additionalKeyIds } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import type { StateDirectory } from '../../state/state-directory.js';
 import { hookSignal, hookTimeoutError } from '../hooks/hook-timeout.js';
 import type { Failpoint } from '../member/failpoints.js';
 import { StepRun, type Step, type StepRunDeps } from '../member/steps.js';
@@ -19,6 +21,8 @@ export interface RemovalDeps extends StepRunDeps {
   readonly coreTables: { write<T>(work: (tables: Tables) => Promise<T>): Promise<T> };
   /** The leader's identity. It has the cluster key, which the removed member also knew. */
   readonly identity: Pick<MemberIdentity, 'cluster' | 'hasCluster'>;
+  /** It has the keys of the servers, which all members share too. */
+  readonly state: Pick<StateDirectory, 'certificatesPath'>;
 }
 
 /** A step that may be unnecessary, or whose failure `force` may ignore. */
@@ -44,17 +48,15 @@ interface RemovalStep {
 export class RemovalSteps {
   /** The steps that were skipped or, with `force`, failed. */
   readonly skipped: SkippedStep[] = [];
-  private readonly clusterKey: string | undefined;
+  /** The keys that are no longer exposed if the member confirms its reset. */
+  private deletableKeys: readonly string[] = [];
   private isOffline = false;
   private hasForgotten = false;
 
   constructor(
     private readonly deps: RemovalDeps,
     private readonly options: RemovalOptions,
-  ) {
-    const { identity } = deps;
-    this.clusterKey = identity.hasCluster ? publicKeyIdOf(identity.cluster.certificate) : undefined;
-  }
+  ) {}
 
   /**
    * Runs the member's `preRemove` hook. It changes no membership record.
@@ -118,7 +120,14 @@ export class RemovalSteps {
         name: 'row',
         // The row defines membership. Without this step, the removal would only appear to succeed.
         isFatal: () => true,
-        run: () => coreTables.write((tables) => deleteRow(tables, target, this.clusterKey)),
+        run: async () => {
+          const keys = await this.sharedKeys();
+          return coreTables.write(async (tables) => {
+            const { hadRow, isUndone } = await deleteRow(tables, target);
+            this.deletableKeys = isUndone ? [] : await recordKeys(tables, target, keys, hadRow);
+            return hadRow ? undefined : 'it is not in the member table';
+          });
+        },
       },
       {
         done: 'removal:dqlite',
@@ -162,7 +171,7 @@ export class RemovalSteps {
   /** Runs the `postRemove` hooks, and closes the record of the removal. */
   finish({ name }: RemovalTarget): Promise<void> {
     const { calls, coreTables } = this.deps;
-    const { clusterKey, hasForgotten } = this;
+    const deleted = this.hasForgotten ? this.deletableKeys : [];
     return this.run([
       {
         done: 'removal:post-remove-hook',
@@ -178,14 +187,19 @@ export class RemovalSteps {
         async run() {
           await coreTables.write(async ({ removals, exposedKeys }) => {
             await removals.finish(name);
-            if (clusterKey !== undefined && hasForgotten) {
-              await exposedKeys.markDeleted(clusterKey, name);
-            }
+            for (const key of deleted) await exposedKeys.markDeleted(key, name);
           });
           return undefined;
         },
       },
     ]);
+  }
+
+  private async sharedKeys(): Promise<string[]> {
+    const { identity, state } = this.deps;
+    const cluster = identity.hasCluster ? publicKeyIdOf(identity.cluster.certificate) : undefined;
+    const servers = await additionalKeyIds(state.certificatesPath);
+    return [...new Set(cluster === undefined ? servers : [cluster, ...servers])];
   }
 
   private run(steps: readonly RemovalStep[]): Promise<void> {
@@ -212,18 +226,30 @@ export class RemovalSteps {
  * an exposure, because it will receive the key again.
  */
 async function deleteRow(
-  { members, tokens, removals, exposedKeys }: Tables,
+  { members, tokens, removals }: Tables,
   { name, address, nodeId, isWithdrawal = false }: RemovalTarget,
-  clusterKey: string | undefined,
-): Promise<string | undefined> {
+): Promise<{ hadRow: boolean; isUndone: boolean }> {
   const row = await members.byName(name);
   await members.remove(name);
   await removals.begin({ name, address, nodeId });
   // A member that leaves also requests its own removal, but its join was complete.
   const isUndone = isWithdrawal && row !== undefined && (await tokens.release(row.certificate));
   if (row !== undefined) await tokens.confirm(row.certificate);
-  if (clusterKey !== undefined && !isUndone) {
-    await exposedKeys.add({ key: clusterKey, how: 'removed', member: name });
-  }
-  return row === undefined ? 'it is not in the member table' : undefined;
+  return { hadRow: row !== undefined, isUndone };
+}
+
+/** Records that the member has held the keys. Returns those that no earlier machine of that name has kept. */
+async function recordKeys(
+  { exposedKeys }: Tables,
+  { name, isRetry }: RemovalTarget,
+  keys: readonly string[],
+  hadRow: boolean,
+): Promise<string[]> {
+  const recorded = (await exposedKeys.list())
+    .filter(({ member, how }) => member === name && how === 'removed')
+    .map(({ key }) => key);
+  // The first attempt has recorded the keys. The member never had one that was installed since.
+  if (isRetry && !hadRow) return keys.filter((key) => recorded.includes(key));
+  for (const key of keys) await exposedKeys.add({ key, how: 'removed', member: name });
+  return keys.filter((key) => !recorded.includes(key));
 }

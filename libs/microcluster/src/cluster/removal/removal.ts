@@ -56,6 +56,7 @@ export interface RemovalServiceDeps extends Pick<
 > {
   readonly peers: Pick<Peers, 'callEach' | 'others' | 'notify' | 'with'>;
   readonly calls: RemovalDeps['calls'];
+  readonly state: RemovalDeps['state'];
   readonly failpoints: Failpoints;
   readonly coreTables: Pick<CoreTables, 'read' | 'write'>;
   readonly logger: EventLogger;

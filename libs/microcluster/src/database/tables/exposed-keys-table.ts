@@ -25,7 +25,7 @@ const rowSchema = z.object({
 /** One key that one member held. */
 export type ExposedKeyRecord = Readonly<z.output<typeof rowSchema>>;
 
-/** The number of records to keep. The oldest are deleted first. */
+/** The number of records to keep. Those of deleted keys go first, and then the oldest. */
 const MAX_RECORDS = 100;
 
 /**
@@ -60,7 +60,8 @@ export class ExposedKeysTable {
       [key, how, member],
     );
     await this.executor.execute(
-      'DELETE FROM core_exposed_keys WHERE id <= (SELECT MAX(id) FROM core_exposed_keys) - ?',
+      `DELETE FROM core_exposed_keys WHERE id NOT IN
+  (SELECT id FROM core_exposed_keys ORDER BY how = 'left', id DESC LIMIT ?)`,
       [MAX_RECORDS],
     );
   }

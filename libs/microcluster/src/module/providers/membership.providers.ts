@@ -97,6 +97,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
   ),
   provide(Removal, {
     args: DAEMON_ARGS,
+    state: StateDirectory,
     logger: LOGGER,
     identity: MemberIdentity,
     trust: TrustStore,
@@ -157,6 +158,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
   }),
   provide(Reaper, {
     args: DAEMON_ARGS,
+    state: StateDirectory,
     logger: LOGGER,
     identity: MemberIdentity,
     failpoints: Failpoints,

@@ -5,7 +5,7 @@ import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/interna
 import { z } from 'zod';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificatesIn, holdsPrivateKey, privateKeyIn } from '../../protocol/pem.js';
-import { readIfPresent } from '../file-presence.js';
+import { isPresent, readIfPresent } from '../file-presence.js';
 import { Journal } from '../journal.js';
 import { fileNameOf, KEY_PAIR_MODES, STATE_LAYOUT } from '../layout.js';
 import { jsonFormat } from '../state-file.js';
@@ -16,7 +16,7 @@ import {
   type KeyPair,
 } from './generate.js';
 import { describeIncompletePair } from './incomplete-pair.js';
-import { hasBrokenSelfSignature, keyPairProblem } from './inspect.js';
+import { hasBrokenSelfSignature, keyPairProblem, publicKeyIdOf } from './inspect.js';
 
 const storedPairSchema = z.object({
   certificate: z.string(),
@@ -161,4 +161,15 @@ export async function loadAdditionalKeyPairs(
     }
   }
   return pairs;
+}
+
+/** The IDs of the keys in `directory`. It reads only the certificates, so a damaged pair does not hide its key. */
+export async function additionalKeyIds(directory: string): Promise<string[]> {
+  const files = (await isPresent(directory)) ? await readdir(directory) : [];
+  const certificates = await Promise.all(
+    files
+      .filter((file) => file.endsWith(CERTIFICATE))
+      .map((file) => readIfPresent(path.join(directory, file)).catch(() => undefined)),
+  );
+  return certificates.flatMap((pem = '') => publicKeyIdOf(pem) ?? []);
 }
