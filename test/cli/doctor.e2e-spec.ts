@@ -88,8 +88,12 @@ describe('the doctor and the dry run of a removal', () => {
     const { code, findings: found } = await doctor(cluster.member(1));
     expect(code).toBe(2);
     expect(found).toMatchObject([
-      { severity: 'warning', check: 'daemon', member: 'c3' },
-      { severity: 'warning', check: 'quorum', problem: expect.stringContaining('2 of 3 voters') },
+      {
+        severity: 'warning',
+        check: 'daemon',
+        member: 'c3',
+        problem: expect.stringContaining('2 of 3 voters'),
+      },
     ]);
     const fromItself = await doctor(cluster.member(3));
     expect(fromItself.code).toBe(2);

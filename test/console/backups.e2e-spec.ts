@@ -155,7 +155,7 @@ describe.skipIf(!weed || !age)('Backups', () => {
       await expect(panel(page, 'Next steps')).toShow('No backup has left');
       await expect(panel(page, 'Problems')).not.toBeVisible();
       await expectUsable(page);
-      await panel(page, 'Next steps').getByRole('link', { name: 'Backups' }).click();
+      await panel(page, 'Next steps').getByRole('link', { name: 'Set a destination' }).click();
 
       expect(await button(page, 'Set destination').isDisabled()).toBe(true);
       await click(page, 'Create key');

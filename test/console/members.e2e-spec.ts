@@ -46,13 +46,13 @@ it('shows a member die and return', async ({ cluster, page, logIn }) => {
   await expect(tile).toShow('Offline');
   await expect(problem.first()).toShow('Started');
   await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
-  await page
-    .getByRole('button', { name: /^Copy: .*remove c3/ })
-    .first()
-    .click();
+  await problem.getByRole('button', { name: 'Remove c3' }).click();
+  await expect(page.getByRole('dialog')).toShow('--force');
+  await page.getByRole('button', { name: 'Copy: Equivalent command' }).click();
   await expect
     .poll(() => page.evaluate('navigator.clipboard.readText()'))
     .toMatch(/^microctl .*cluster remove c3 --force$/);
+  await page.getByRole('dialog').getByRole('button', { name: 'Cancel' }).click();
   await expectUsable(page);
 
   await cluster.member(3).start();

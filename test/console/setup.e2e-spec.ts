@@ -169,7 +169,7 @@ it("starts on the application's page, shows the cluster's problems there, and na
 
   await expect(banner).toShow('c2');
   await expectUsable(page);
-  await banner.getByRole('link').click();
+  await banner.getByRole('link', { name: 'Show the problems' }).click();
   await heading(page, 'Overview').waitFor();
   await expect(banner).not.toBeVisible();
   await visit(page, 'Members');

@@ -45,7 +45,7 @@ it('warns while only one machine serves the application', { timeout: TIMEOUT_MS 
   await cluster.member(3).kill();
 
   await eventually('the warning', TIMEOUT_MS / 2, async () => {
-    const { out } = await cluster.member(2).tryControl('doctor');
+    const { out } = await cluster.member(2).tryControl('doctor', '--format', 'json');
     expect(out).toContain('Only one member serves the application: c1');
   });
   await eventually('c1 to lead', TIMEOUT_MS / 2, async () => {

@@ -103,6 +103,7 @@ export type { AuditDetails } from './http/authorization/audit-log.js';
 export type { RequestAuthorization } from './http/core-router/core-route.js';
 export type { ManagementFile } from './http/routing/management-dispatch.js';
 export { ManagementServer } from './http/servers/management-server.js';
+export type { ConsoleAction, ConsoleRepair } from './protocol/overview.js';
 export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';
 export type { ManagementOptions } from './settings/management-settings.js';
 export { LocalFiles } from './extension-api/local-files.js';

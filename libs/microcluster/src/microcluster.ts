@@ -115,7 +115,7 @@ export class Microcluster extends MicroclusterControl<Fix> {
     const { releasesOf } = await import('./operations/doctor/describe-releases.js');
     const facts = await collectFacts(this, options);
     return {
-      findings: diagnose(facts),
+      findings: diagnose(facts).map(({ console: _console, ...finding }) => finding),
       members: facts.members.length,
       engines: enginesOf(facts),
       releases: releasesOf(facts),

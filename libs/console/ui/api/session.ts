@@ -86,6 +86,24 @@ export async function logOut(): Promise<void> {
   sessionCheck.set(null);
 }
 
+/** The change that is about to end the session. Until its response arrives, a rejected session check waits. */
+let ending: Promise<unknown> | undefined;
+
+/** Waits for a change that ends all sessions, and then shows the login page with `notice`. */
+export async function endingSession(change: Promise<unknown>, notice: string): Promise<void> {
+  const end = async (): Promise<void> => {
+    await change;
+    // A user whom the application authenticates has no token, and stays logged in.
+    if (token.current.peek() === undefined) return;
+    logoutNotice.value = notice;
+    token.set(undefined);
+    sessionCheck.set(null);
+  };
+  const ended = end();
+  ending = ended.catch(() => undefined);
+  await ended;
+}
+
 async function checkSession(signal: AbortSignal): Promise<Session | null> {
   const sent = token.current.peek();
   // The login page sends no requests until a tab has a token.
@@ -94,6 +112,7 @@ async function checkSession(signal: AbortSignal): Promise<Session | null> {
     return await request<Session>('GET', CURRENT, { signal, timeoutMs: CHECK_TIMEOUT_MS });
   } catch (error) {
     if (!(error instanceof ApiError) || !REJECTED.includes(error.status)) throw error;
+    await ending;
     if (sent !== undefined && sent === token.current.peek()) {
       logoutNotice.value = messageOf(error);
       token.set(undefined);

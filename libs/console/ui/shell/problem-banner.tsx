@@ -5,7 +5,7 @@ import { useOverview } from '../api/overview.js';
 import { isDisconnected } from '../api/session.js';
 import { withCommandName } from '../branding.js';
 import { Notice } from '../components/notice.js';
-import { RepairButton } from '../pages/overview/problems.js';
+import { ProblemActions } from '../pages/overview/problem-actions.js';
 import { summarize } from '../pages/overview/summary.js';
 import { href } from './router.js';
 
@@ -28,7 +28,7 @@ export function ProblemBanner(): JSX.Element | null {
           <a class="button small" href={href('overview')}>
             Show the problems
           </a>
-          {worst?.fix && <RepairButton fix={worst.fix} />}
+          {worst && <ProblemActions problem={worst} />}
         </div>
       </Notice>
     </section>

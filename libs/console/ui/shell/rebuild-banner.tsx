@@ -40,7 +40,7 @@ export function RebuildBanner(): JSX.Element | null {
   );
 }
 
-function StartEmptyDialog(): JSX.Element {
+export function StartEmptyDialog(): JSX.Element {
   const run = async (): Promise<string> => {
     await request('POST', 'core/1.0/rebuild/start-empty');
     return 'The application is starting on all members.';

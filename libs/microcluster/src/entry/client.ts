@@ -80,6 +80,8 @@ export type { MemberEngine } from '../operations/doctor/check-database-processes
 export type { Check, Finding, Fix, Severity } from '../operations/doctor/finding.js';
 export type { MemberRemovalPlan, RemovalPlan } from '../operations/doctor/removal-plan.js';
 export type {
+  ConsoleAction,
+  ConsoleRepair,
   DoctorReport,
   MemberStatus,
   Overview,

@@ -6,6 +6,7 @@ import { ConfigurationError } from '../errors/expected-failure.js';
 import type { EndpointMethod, RequestAuthorization } from '../http/core-router/core-route.js';
 import type { ManagementFile } from '../http/routing/management-dispatch.js';
 import type { Severity } from '../operations/doctor/finding.js';
+import type { ConsoleRepair } from '../protocol/overview.js';
 
 /** The request that a `@MemberRoute()` method receives. */
 export interface MemberRequest {
@@ -92,6 +93,13 @@ export interface CheckFinding {
   readonly summary?: string;
   /** Use `cluster` if every member would find the same problem. The doctor then shows it once. Default: `member`. */
   readonly scope?: 'member' | 'cluster';
+  /** The pages and dialogs that the console offers beside the problem. Default: `null`, for none. */
+  readonly console?: ConsoleRepair | null;
+  /**
+   * The members that cause this warning by being unreachable. While the doctor reports that none of them responds, it
+   * adds `summary` to those findings, and omits this one.
+   */
+  readonly offline?: readonly string[];
 }
 
 export interface CliCommandOptions {

@@ -116,6 +116,37 @@ export interface Problem {
   readonly since: string;
   /** The automatic repair, which `POST /core/1.0/doctor/repairs/{id}` applies. */
   readonly fix: ProblemFix | null;
+  /** How the console offers the repair. `null` if it has no action for it. */
+  readonly console: ConsoleRepair | null;
+}
+
+/** A repair for an operator who has a browser, but no shell. */
+export interface ConsoleRepair {
+  /** Replaces the text of the repair, to omit the commands that the actions replace. */
+  readonly advice?: string | undefined;
+  readonly actions: readonly ConsoleAction[];
+}
+
+/** A page or a dialog of the console. The console ignores a kind that only a newer release knows. */
+export interface ConsoleAction {
+  /** `repair` and `rotate-cluster-certificate` apply the problem's `fix`. */
+  readonly kind:
+    | 'repair'
+    | 'rotate-cluster-certificate'
+    | 'install-certificate'
+    | 'add-member'
+    | 'remove-member'
+    | 'set-virtual-address'
+    | 'set-backup-destination'
+    | 'restore-backup'
+    | 'start-empty'
+    | 'open-members'
+    | 'open-backups'
+    | 'open-updates'
+    | 'open-queue'
+    | 'open-schedule';
+  /** The name of the member, the queue or the scheduled job. */
+  readonly target?: string | undefined;
 }
 
 export interface ProblemFix {
@@ -128,6 +159,8 @@ export interface ProblemFix {
   readonly command?: string;
   /** The side effects, in sentences. Show them before the repair. */
   readonly warning?: string;
+  /** `true` if the repair ends all sessions. Absent otherwise. */
+  readonly ends_sessions?: boolean;
 }
 
 export interface OverviewUpgrade {

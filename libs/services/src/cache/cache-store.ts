@@ -36,6 +36,7 @@ const UNSUPPORTED_KEYV: CheckFinding = {
   problem:
     'With this version of Keyv, cached values lose their types, and clear() affects all namespaces',
   repair: 'Install the latest version of Keyv 5',
+  console: null,
 };
 
 interface Entry {

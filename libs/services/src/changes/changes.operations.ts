@@ -11,6 +11,7 @@ import { diagnostic, ServiceDatabase } from '../common/service-database.js';
 import { storableText } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { shellWord } from '../common/validation.js';
+import { onQueuePage } from '../queue/queue-findings.js';
 import { PERSISTENT_FAILURES } from './change-handler.js';
 import { ChangeHandlers, type RegisteredHandler } from './change-handlers.js';
 import { LONG_RUN_MS } from './decorators.js';
@@ -122,6 +123,7 @@ export class ChangesOperations {
         summary: `A run of the reconciler "${name}" has not returned`,
         problem: `The reconciler "${name}" has been running for ${seconds(now - startedAt)}${rows}${waiting}`,
         repair: HUNG_REPAIR,
+        console: null,
       },
     ];
   }
@@ -134,6 +136,7 @@ function diagnoseTable({ problem, repair }: WatchProblem): CheckFinding {
     problem,
     summary: 'The triggers of a watched table are missing or outdated',
     repair: `A member with a handler for this table cannot restart until a release repairs it. ${repair}`,
+    console: null,
   };
 }
 
@@ -145,6 +148,10 @@ function diagnoseFailures({ name, key, error, count }: AffectedRows): CheckFindi
     summary,
     problem: `${summary}${describeRows(key, count)}: ${error}`,
     repair: `Correct the row or the cause, and it is retried within a minute. To list the errors, run: microctl queue list ${shellWord(name)} --state delayed`,
+    console: onQueuePage(
+      name,
+      'Correct the row or the cause, and it is retried within a minute. The delayed jobs of its queue have the errors',
+    ),
   };
 }
 
@@ -157,6 +164,7 @@ function diagnoseLoop({ name, key, count }: AffectedRows): CheckFinding {
     problem: `${summary}${describeRows(key, count)}, so its runs are delayed by up to a minute`,
     repair:
       'Append a watchTable() whose option columns omits the columns that the method writes, including those of @UpdateDateColumn() and @VersionColumn()',
+    console: null,
   };
 }
 
@@ -165,12 +173,20 @@ function diagnoseHandler({ label, handler }: RegisteredHandler): CheckFinding[] 
   if (overdueMs !== undefined) {
     const summary = `${label}() has not returned`;
     const problem = `${summary} after ${seconds(overdueMs)}, so this member applies no further change`;
-    return [{ severity: 'warning', summary, problem, repair: HUNG_REPAIR }];
+    return [{ severity: 'warning', summary, problem, repair: HUNG_REPAIR, console: null }];
   }
   if (persistentError === undefined) return [];
   const summary = `${label}() keeps failing after a change`;
   const repair = 'Correct the data or the cause, and it is retried within a minute';
-  return [{ severity: 'warning', summary, problem: `${summary}: ${persistentError}`, repair }];
+  return [
+    {
+      severity: 'warning',
+      summary,
+      problem: `${summary}: ${persistentError}`,
+      repair,
+      console: null,
+    },
+  ];
 }
 
 function describeRows(key: string | null, count: number): string {

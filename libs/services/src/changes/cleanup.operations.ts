@@ -48,6 +48,7 @@ export class CleanupOperations {
         summary,
         problem: `${summary}: ${names.join('; ')}`,
         repair: `If this cluster replaces a lost one, restore that cluster's backup. To delete the resources that have no row instead, run: microctl reconcilers confirm-cleanup ${shellWord(source)}`,
+        console: { actions: [{ kind: 'restore-backup' }] },
       };
     });
   }

@@ -21,6 +21,8 @@ export class BusFindings {
         problem: `Messages from ${this.cluster.name} do not reach ${unreachableMembers.join(', ')}, so ${consequence}`,
         summary: `Messages do not reach all members, so ${consequence}`,
         repair: 'Start those members, or repair the network between the members',
+        console: null,
+        offline: unreachableMembers,
       },
     ];
   }

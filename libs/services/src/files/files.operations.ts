@@ -41,6 +41,7 @@ export class FilesOperations {
         problem: `The file store is ${Math.floor((100 * bytes) / maxTotalBytes)}% full (${bytes} of ${maxTotalBytes} bytes)`,
         summary: 'The file store is nearly full',
         repair: 'Delete files, or raise maxTotalBytes if every member has the memory for it',
+        console: null,
       },
     ];
   }

@@ -50,6 +50,7 @@ export class LocksOperations {
         problem: `The singleton "${name}" is not running. Its last error was: ${reason}`,
         summary: `The singleton "${name}" is not running`,
         repair: 'Fix the cause. The task restarts by itself within 30 s',
+        console: null,
       }));
   }
 }

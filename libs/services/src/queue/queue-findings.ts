@@ -1,5 +1,5 @@
 /** The findings of the queue's doctor check. Pure. */
-import type { CheckFinding } from '@microcluster/nest';
+import type { CheckFinding, ConsoleRepair } from '@microcluster/nest';
 import { describeFailure } from '../common/service-error.js';
 import { shellWord } from '../common/validation.js';
 import type { Attempt } from './attempt.js';
@@ -34,6 +34,11 @@ export function diagnoseQueue(
   return findings.map((finding) => ({ ...finding, scope: 'cluster' }));
 }
 
+/** @param advice the repair without the commands that the page replaces */
+export function onQueuePage(name: string, advice?: string): ConsoleRepair {
+  return { advice, actions: [{ kind: 'open-queue', target: name }] };
+}
+
 function diagnoseFailed(name: string, count: number): Finding[] {
   if (count === 0) return [];
   const word = shellWord(name);
@@ -43,6 +48,7 @@ function diagnoseFailed(name: string, count: number): Finding[] {
       problem: `The queue "${name}" has ${jobs(count)} that failed`,
       summary: `The queue "${name}" has failed jobs`,
       repair: `Read the errors with: microctl queue list ${word} --state failed; then run: microctl queue retry ${word}`,
+      console: onQueuePage(name, 'Read the errors, and then retry the jobs'),
     },
   ];
 }
@@ -58,6 +64,10 @@ function diagnoseOrphaned(name: string, groups: readonly JobGroup[]): Finding[] 
       problem: `${summary}: ${jobs(sum(groups.map(({ failed }) => failed)))} of ${members}`,
       summary,
       repair: `These jobs cannot be retried. Retry any other failed jobs first; then run: microctl queue clear ${word} failed`,
+      console: onQueuePage(
+        name,
+        'These jobs cannot be retried. Retry any other failed jobs first, and then delete all failed jobs',
+      ),
     },
   ];
 }
@@ -68,6 +78,7 @@ function pausedFinding({ name, waiting }: QueueSummary): Finding {
     problem: `The queue "${name}" is paused, with ${jobs(waiting)} waiting`,
     summary: `The queue "${name}" is paused`,
     repair: `To resume it, run: microctl queue resume ${shellWord(name)}`,
+    console: onQueuePage(name, 'Resume it when its jobs may run again'),
   };
 }
 
@@ -84,6 +95,7 @@ function diagnoseWaiting(
         problem: `The queue "${name}" has ${jobs(waiting)} waiting for ${member}, which is offline`,
         summary: `The queue "${name}" has jobs waiting for ${member}, which is offline`,
         repair: `Start ${member}. If you remove it from the cluster instead, its jobs fail`,
+        console: onQueuePage(name),
       },
     ];
   }
@@ -95,6 +107,10 @@ function diagnoseWaiting(
         problem: `No member is processing the queue "${name}", which has ${jobs(waiting)} waiting`,
         summary: `No member is processing the queue "${name}"`,
         repair: `Start a member with a handler for it, or run: microctl queue clear ${shellWord(name)} waiting`,
+        console: onQueuePage(
+          name,
+          'Start a member with a handler for it, or delete the waiting jobs',
+        ),
       },
     ];
   }
@@ -105,6 +121,7 @@ function diagnoseWaiting(
       problem: `${summary}, which has ${jobs(waiting)} waiting for that member`,
       summary,
       repair: `Check that ${member} is online, is not a witness, and has a handler for the queue`,
+      console: onQueuePage(name),
     },
   ];
 }
@@ -121,6 +138,7 @@ export function diagnoseHandlers([first, ...others]: readonly Attempt[]): CheckF
       problem: `${summary}, and counts toward the concurrency limits: job ${first.job.id} (${describeFailure(first.signal.reason)})${more}`,
       repair:
         'Restart this member to end the handler. Make the handler return when job.signal aborts',
+      console: null,
     },
   ];
 }

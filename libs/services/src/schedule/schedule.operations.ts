@@ -4,6 +4,7 @@ import {
   CliGroup,
   DoctorCheck,
   type CheckFinding,
+  type ConsoleRepair,
   type CliCall,
 } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
@@ -131,12 +132,17 @@ function diagnoseJob(
 ): CheckFinding | undefined {
   const job = `The scheduled job "${name}"`;
   const word = shellWord(name);
+  const onPage = (advice: string): ConsoleRepair => ({
+    advice,
+    actions: [{ kind: 'open-schedule', target: name }],
+  });
   if (state === 'paused') {
     return {
       severity: 'info',
       problem: `${job} is paused`,
       summary: `${job} is paused`,
       repair: `To resume it, run: microctl jobs resume ${word}`,
+      console: onPage('Resume it when it may run again'),
     };
   }
   if (state !== 'active') return undefined;
@@ -147,6 +153,7 @@ function diagnoseJob(
       problem: `${job} will never run, because "${schedule}" has no future time`,
       summary: `${job} will never run`,
       repair: 'Correct the schedule, or set disabled: true in @Cron()',
+      console: null,
     };
   }
   if (aheadMs > TOLERATED_SKEW_MS) {
@@ -155,6 +162,9 @@ function diagnoseJob(
       problem: `${job} waits for ${Math.round(aheadMs / 60_000)} min, because the clock has gone back over times that have already run`,
       summary: `${job} is delayed, because the clock has gone back`,
       repair: `Check the clocks of all members. To repeat those times instead of waiting, run: microctl jobs reset ${word}`,
+      console: onPage(
+        'Check the clocks of all members. To repeat those times instead of waiting, reset the job',
+      ),
     };
   }
   if (last === null || !['failed', 'interrupted', 'missed'].includes(last.outcome))
@@ -164,5 +174,6 @@ function diagnoseJob(
     problem: `${job} did not finish its last run (${last.outcome}: ${last.detail})`,
     summary: `${job} did not finish its last run`,
     repair: `To run it now: microctl jobs run ${word}`,
+    console: onPage('Run it now, or wait for its next run'),
   };
 }

@@ -7,13 +7,14 @@ import { useResource } from '../../api/resource.js';
 import { can, isDisconnected } from '../../api/session.js';
 import { Badge } from '../../components/badge.js';
 import { Button, type ButtonProps } from '../../components/button.js';
-import { Advice, Command } from '../../components/command.js';
+import { Command } from '../../components/command.js';
 import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Empty, Loaded } from '../../components/states.js';
 import { Missing, Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
+import { ProblemAdvice } from '../overview/problem-actions.js';
 import { BackupSettings } from './backup-settings.js';
 import { download, downloadBackup, isActive } from './download-backup.js';
 import { DownloadState } from './download-state.js';
@@ -49,14 +50,12 @@ export function Backups(): JSX.Element {
   const problems = useOverview().data?.problems.filter(({ check }) => check === 'backups');
   return (
     <>
-      {problems?.map(({ id, problem, repair }) => (
-        <Notice key={id} tone="warning">
+      {problems?.map((problem) => (
+        <Notice key={problem.id} tone="warning">
           <p>
-            <strong>{problem}</strong>
+            <strong>{problem.problem}</strong>
           </p>
-          <p>
-            <Advice text={repair} />
-          </p>
+          <ProblemAdvice problem={problem} />
         </Notice>
       ))}
       {can('backup') && <BackupSettings />}

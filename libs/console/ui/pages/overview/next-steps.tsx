@@ -7,6 +7,7 @@ import { Panel } from '../../components/panel.js';
 import { count } from '../../format.js';
 import { href } from '../../shell/router.js';
 import { AddMemberButton } from '../members/add-member.js';
+import { ProblemActions } from './problem-actions.js';
 import { membersToAdd } from './summary.js';
 
 /** Whether a finding says that no backup leaves the machines. */
@@ -18,8 +19,8 @@ export function NextSteps(): JSX.Element | null {
   const overview = useOverview().data;
   if (overview === undefined) return null;
   const missing = membersToAdd(overview);
-  const needsBackup = overview.problems.some(isOffsiteBackupStep);
-  if (missing === 0 && !needsBackup) return null;
+  const backupStep = overview.problems.find(isOffsiteBackupStep);
+  if (missing === 0 && backupStep === undefined) return null;
   return (
     <Panel
       title="Next steps"
@@ -30,10 +31,10 @@ export function NextSteps(): JSX.Element | null {
     >
       <ol class="next-steps">
         {missing > 0 && <MemberSteps overview={overview} />}
-        {needsBackup && (
+        {backupStep && (
           <li>
             No backup has left the cluster’s machines yet. To survive the loss of all of them, set
-            an S3 destination on <a href={href('data', 'backups')}>Backups</a>.
+            an S3 destination. <ProblemActions problem={backupStep} />
           </li>
         )}
       </ol>

@@ -1,18 +1,14 @@
 /** The doctor's findings, each with its start time and its repair. */
-import type { Problem, ProblemFix } from '@microcluster/nest/client';
-import { Wrench } from 'lucide-preact';
+import type { Problem } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
-import { path, request } from '../../api/client.js';
 import { useOverview } from '../../api/overview.js';
 import { withCommandName } from '../../branding.js';
-import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badge } from '../../components/badge.js';
-import { Advice } from '../../components/command.js';
-import { Notice } from '../../components/notice.js';
 import { Panel } from '../../components/panel.js';
 import { Time } from '../../components/time.js';
 import { capitalize, microctl } from '../../format.js';
 import { isOffsiteBackupStep } from './next-steps.js';
+import { ProblemActions, ProblemAdvice } from './problem-actions.js';
 
 /** The panel exists only while there are problems, so that it draws attention. */
 export function Problems(): JSX.Element | null {
@@ -34,7 +30,7 @@ export function Problems(): JSX.Element | null {
 }
 
 function Row({ problem }: { readonly problem: Problem }): JSX.Element {
-  const { severity, member, since, fix } = problem;
+  const { severity, member, since } = problem;
   return (
     <li>
       <div>
@@ -42,40 +38,15 @@ function Row({ problem }: { readonly problem: Problem }): JSX.Element {
       </div>
       <div>
         <strong>{withCommandName(problem.problem)}</strong>
-        <p>
-          <Advice text={problem.repair} />
-        </p>
+        <ProblemAdvice problem={problem} />
         <small class="muted">
           {member === '' ? 'Cluster' : member} · Started <Time value={since} />, on{' '}
           <Time value={since} absolute />
         </small>
       </div>
-      {fix !== null && <RepairButton fix={fix} />}
+      <div class="actions">
+        <ProblemActions problem={problem} />
+      </div>
     </li>
-  );
-}
-
-export function RepairButton({ fix }: { readonly fix: ProblemFix }): JSX.Element {
-  return (
-    <ActionButton small icon={Wrench} scope={fix.scope} dialog={<RepairDialog fix={fix} />}>
-      Repair
-    </ActionButton>
-  );
-}
-
-function RepairDialog({ fix }: { readonly fix: ProblemFix }): JSX.Element {
-  return (
-    <ActionDialog
-      title="Repair this problem"
-      confirm="Repair"
-      command={fix.command ?? microctl('doctor', '--fix')}
-      run={async () => {
-        await request('POST', path`core/1.0/doctor/repairs/${fix.id}`);
-        return 'Repaired the problem.';
-      }}
-    >
-      <p>The repair will {fix.description}.</p>
-      {fix.warning !== undefined && <Notice tone="warning">{fix.warning}</Notice>}
-    </ActionDialog>
   );
 }

@@ -228,6 +228,15 @@ export class ListenerSet {
     }
   }
 
+  /**
+   * The key pair that an open listener presents.
+   *
+   * @internal
+   */
+  keyPairOf(name: string): ListenerKeyPair | undefined {
+    return this.open.get(name)?.keyPair;
+  }
+
   /** The key pairs of the management server and the public servers, by listener. */
   keyPairsForBrowsers(): [name: string, keyPair: ListenerKeyPair][] {
     return [...this.open].flatMap(([name, { isPublic, keyPair }]) =>

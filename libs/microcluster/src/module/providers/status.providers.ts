@@ -8,6 +8,7 @@ import { SelfRepair } from '../../cluster/repair/self-repair.js';
 import { SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
+import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { RestoreWatcher } from '../../operations/backup/restore-watcher.js';
@@ -54,6 +55,7 @@ export const STATUS_PROVIDERS: Provider[] = [
     schemaUpdates: SchemaAutoUpdate,
     writes: WriteMonitor,
     management: ManagementServer,
+    declared: DeclaredServers,
     servers: ServerListeners,
     listeners: ListenerSet,
     entities: EntityCheck,

@@ -18,6 +18,7 @@ function unresolvedNames(facts: Facts): Finding[] {
       problem: `${name} is online, but this machine cannot resolve the host name in ${address}`,
       repair:
         "Check this machine's DNS servers before you restart the daemon, which is using their last answer",
+      console: null,
     }));
 }
 
@@ -41,6 +42,7 @@ function lostAddress({ name, address, report }: Reporter, cause: string): Findin
     repair: hasHostName(address)
       ? `On ${name}, check the network and DHCP, and that the host name resolves to the machine's current IP`
       : `On ${name}, check the network and DHCP to restore the IP; to use a new IP, restart the daemon with the new ${option}`,
+    console: null,
   };
 }
 
@@ -54,5 +56,6 @@ function unreachableAddress({ name, address, report }: Reporter, from: readonly 
     member: name,
     problem: `${formatList(from)} cannot reach ${name} at ${address}, although it listens on ${report.listen_address}`,
     repair: `Check that ${route}, and that no firewall blocks the port`,
+    console: null,
   };
 }

@@ -1,4 +1,5 @@
 /** Reports the destinations of backups that fail, and backups that would be lost with the cluster's machines. */
+import { inConsole } from './console-repair.js';
 import { microctl, reportersOf } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -24,6 +25,10 @@ function failingDestinations(facts: Facts): Finding[] {
           member: name,
           problem: `Scheduled backups fail on ${name}${last}: ${failure}`,
           repair: `Remove that cause. The daemon retries by itself${test}`,
+          console: inConsole(
+            'open-backups',
+            `Remove that cause. The daemon retries by itself${test && '. To test the destination, choose “Test” in its settings'}`,
+          ),
         },
       ];
     }),
@@ -46,6 +51,7 @@ function missingOffSiteCopy(facts: Facts): Finding[] {
       member: '',
       problem: "All backups are on the cluster's own machines, and would be lost with them",
       repair: `Set an S3 destination on the console's Backups page, or run: ${microctl(facts, 'backups set --help')}`,
+      console: inConsole('set-backup-destination', 'Set an S3 destination'),
     },
   ];
 }

@@ -1,6 +1,15 @@
 /** Checks that certificates are valid and consistent across members. */
+import { capitalize } from '../../errors/hints.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
+import {
+  replacement,
+  rotationOf,
+  serversNamed,
+  withPreface,
+  type Repair,
+} from './certificate-repairs.js';
 import { clusterTimeOf } from './check-clocks.js';
+import { inConsole, removalInConsole } from './console-repair.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import {
@@ -16,13 +25,11 @@ const DAY_MS = 24 * 60 * 60 * 1_000;
 /** The doctor warns this long before a certificate expires. */
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
-export const RENEW_CLUSTER = 'certificates renew --cluster';
-
 export function checkCertificates(facts: Facts): Finding[] {
   const reporters = reportersOf(facts);
   const holders = holdersOf(facts);
   return [
-    ...holders.flatMap((holder) => validity(facts, holder)),
+    ...sharedCertificates(holders).flatMap((shared) => validity(facts, shared)),
     ...identities(facts, reporters),
     ...clusterCertificate(facts, reporters),
     ...renewals(facts, holders),
@@ -57,34 +64,68 @@ function holdersOf(facts: Facts): Holder[] {
   return [{ name: self.name, skewMs: 0, certificates }, ...holders];
 }
 
-function validity(facts: Facts, { name: member, certificates, skewMs }: Holder): Finding[] {
+/** A certificate with all its names, and the members that present it. */
+interface SharedCertificate {
+  readonly certificate: ReportedCertificate;
+  readonly names: readonly string[];
+  readonly holders: readonly Holder[];
+}
+
+function sharedCertificates(holders: readonly Holder[]): SharedCertificate[] {
+  const all = holders.flatMap((holder) =>
+    holder.certificates.map((certificate) => ({ holder, certificate })),
+  );
+  const groups = Map.groupBy(all, ({ holder, certificate: { name, fingerprint } }) =>
+    JSON.stringify(
+      name === 'server' || fingerprint === ''
+        ? [name, holder.name]
+        : [name === 'cluster', fingerprint],
+    ),
+  );
+  return [...groups.values()].flatMap((group) =>
+    group.slice(0, 1).map(({ certificate }) => ({
+      certificate,
+      names: [...new Set(group.map((it) => it.certificate.name))],
+      holders: [...new Set(group.map(({ holder }) => holder))],
+    })),
+  );
+}
+
+function validity(facts: Facts, { certificate, names, holders }: SharedCertificate): Finding[] {
   // Use the cluster's time, so that a wrong local clock does not lead to the advice for an expired certificate.
   const now = clusterTimeOf(facts).earliest;
-  return certificates.flatMap((certificate): Finding[] => {
-    const { name, fingerprint, not_before: from, not_after: to } = certificate;
-    const what = `The ${certificateLabel(name)} certificate of ${member}`;
-    const finding = { check: 'certificates', member, severity: 'critical' } as const;
-    if (fingerprint === '') {
-      const repair = manualRotation(facts, certificate, member);
-      return [{ ...finding, problem: `${what} cannot be read`, repair }];
-    }
-    if (now > to.getTime()) {
-      const problem = `${what} expired on ${dayOf(to)} and is no longer trusted`;
-      const repair = `Check the clocks first: they say ${dayOf(new Date(now))}. ${manualRotation(facts, certificate, member)}`;
-      return [{ ...finding, problem, repair }];
-    }
-    if (facts.now.getTime() + skewMs < from.getTime()) {
-      const problem = `${what} is not valid until ${from.toISOString()}`;
-      return [{ ...finding, problem, repair: `Correct the clock of ${member}` }];
-    }
-    if (now + EXPIRY_WARNING_MS > to.getTime()) {
-      const days = Math.ceil((to.getTime() - now) / DAY_MS);
-      const problem = `${what} expires in ${days} days, on ${dayOf(to)}`;
-      const repair = rotationCommand(facts, certificate, member);
-      return [{ ...finding, severity: 'warning', problem, repair }];
-    }
-    return [];
-  });
+  const { name, fingerprint, not_before: from, not_after: to } = certificate;
+  const members = abbreviatedList(holders.map((holder) => holder.name));
+  const member = holders.length === 1 ? members : '';
+  const isServer = name !== 'server' && name !== 'cluster';
+  const what =
+    member === '' || names.length > 1
+      ? `The ${isServer ? `certificate of ${serversNamed(names)}` : 'cluster certificate'}`
+      : `The ${certificateLabel(name)} certificate of ${member}`;
+  const rotation = isServer
+    ? replacement(facts, names, member)
+    : rotationOf(facts, certificate, member);
+  const emergency =
+    isServer || facts.members.length < 2 ? rotation : manualRotation(facts, name, members);
+  const finding = { check: 'certificates', member, severity: 'critical' } as const;
+  if (fingerprint === '') return [{ ...finding, problem: `${what} cannot be read`, ...emergency }];
+  if (now > to.getTime()) {
+    const problem = `${what} expired on ${dayOf(to)} and is no longer trusted`;
+    const preface = `Check the clocks first: they say ${dayOf(new Date(now))}`;
+    return [{ ...finding, problem, ...withPreface(preface, emergency) }];
+  }
+  const early = holders.filter(({ skewMs }) => facts.now.getTime() + skewMs < from.getTime());
+  if (early.length > 0) {
+    const problem = `${what} is not valid until ${from.toISOString()}`;
+    const repair = `Correct the clock of ${abbreviatedList(early.map((holder) => holder.name))}`;
+    return [{ ...finding, problem, repair, console: null }];
+  }
+  if (now + EXPIRY_WARNING_MS > to.getTime()) {
+    const days = Math.ceil((to.getTime() - now) / DAY_MS);
+    const problem = `${what} expires in ${days} days, on ${dayOf(to)}`;
+    return [{ ...finding, severity: 'warning', problem, ...rotation }];
+  }
+  return [];
 }
 
 /** Recommends replacing the ten-year certificates of earlier releases, long before `validity` warns about them. */
@@ -108,7 +149,10 @@ function renewals(facts: Facts, holders: readonly Holder[]): Finding[] {
         check: 'certificates',
         member: '',
         problem: `${subject} generated for only ten years${which}; the cluster needs an operator by ${dayOf(first.certificate.not_after)}`,
-        repair: `A renewed certificate does not expire. ${rotationCommand(facts, first.certificate, where)}`,
+        ...withPreface(
+          'A renewed certificate does not expire',
+          rotationOf(facts, first.certificate, where),
+        ),
       },
     ];
   });
@@ -126,50 +170,37 @@ function browserSupport(facts: Facts, reporters: readonly Reporter[]): Finding[]
         check: 'certificates',
         member: findings.has(text) ? '' : name,
         problem: text,
-        repair: `${advice.replace(/^./, (first) => first.toUpperCase())}. To return to the self-signed certificate, run: ${microctl(facts, `certificates reset ${server}`)}`,
+        repair: `${capitalize(advice)}. To return to the self-signed certificate, run: ${microctl(facts, `certificates reset ${server}`)}`,
+        console: inConsole('install-certificate', capitalize(advice)),
       });
     }
   }
   return [...findings.values()];
 }
 
-/** How to rotate a certificate while the members still trust each other. */
-export function rotationCommand(
-  facts: Facts,
-  { name, renewable }: Pick<ReportedCertificate, 'name' | 'renewable'>,
-  member: string,
-): string {
-  switch (name) {
-    case 'cluster':
-      return `Run: ${microctl(facts, renewable ? RENEW_CLUSTER : 'certificates set cluster CERTIFICATE KEY')}`;
-    case 'server':
-      return `On ${member}, run: microctl certificates renew`;
-    default:
-      return `On ${member}, run: microctl certificates set ${name} CERTIFICATE KEY`;
-  }
-}
-
 /**
- * How to replace an expired or unreadable certificate. The other members reject it, so online rotation is impossible.
+ * How to replace an expired or unreadable certificate of a member or the cluster. The other members reject it, so online
+ * rotation is impossible.
  */
-function manualRotation(facts: Facts, certificate: ReportedCertificate, member: string): string {
-  if (facts.members.length < 2) return rotationCommand(facts, certificate, member);
-  switch (certificate.name) {
-    case 'cluster':
-      return (
-        `If another member has a valid one, copy its cluster.crt and cluster.key to ${member}, and restart that daemon. ` +
-        'Otherwise stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them'
-      );
-    case 'server':
-      // The other members reject the local one, so it cannot know whether their certificates are valid.
-      return member === facts.self?.name
-        ? 'On another member, run: microctl doctor. If its certificate has expired too, set all clocks to a day before the ' +
-            'first expiry, and correct them again after the next step. On each member, run: microctl certificates renew'
-        : `Remove ${member}, then join it again with a new certificate: ` +
-            `${microctl(facts, `cluster remove ${member} --force`)}`;
-    default:
-      return rotationCommand(facts, certificate, member);
+function manualRotation(facts: Facts, name: string, member: string): Repair {
+  if (name === 'cluster') {
+    const repair =
+      `If another member has a valid one, copy its cluster.crt and cluster.key to ${member}, and restart the daemon there. ` +
+      'Otherwise stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them';
+    return { repair, console: null };
   }
+  // The other members reject the local one, so it cannot know whether their certificates are valid.
+  if (member === facts.self?.name) {
+    const repair =
+      'On another member, run: microctl doctor. If its certificate has expired too, set all clocks to a day before the ' +
+      'first expiry, and correct them again after the next step. On each member, run: microctl certificates renew';
+    return { repair, console: null };
+  }
+  const advice = `Remove ${member}, then join it again with a new certificate`;
+  return {
+    repair: `${advice}: ${microctl(facts, `cluster remove ${member} --force`)}`,
+    console: removalInConsole(member, advice),
+  };
 }
 
 /** The word for a certificate in a finding. Reports name the member certificate `server`, after its file. */
@@ -184,15 +215,15 @@ function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
     const server = report.certificates.find((certificate) => certificate.name === 'server');
     if (row === undefined || server === undefined || server.fingerprint === '') return [];
     if (fingerprintOrEmpty(row.certificate) === server.fingerprint) return [];
+    const advice = `Restore the previous server.crt and server.key on ${name} and restart its daemon, or remove it and join it again`;
     return [
       {
         severity: 'critical',
         check: 'certificates',
         member: name,
         problem: `The member certificate of ${name} differs from the one in the member table, so the other members reject it`,
-        repair:
-          `Restore the previous server.crt and server.key on ${name} and restart its daemon, or remove it and ` +
-          `join it again: ${microctl(facts, `cluster remove ${name} --force`)}`,
+        repair: `${advice}: ${microctl(facts, `cluster remove ${name} --force`)}`,
+        console: removalInConsole(name, advice),
       },
     ];
   });
@@ -217,6 +248,7 @@ function clusterCertificate(facts: Facts, reporters: readonly Reporter[]): Findi
       member: '',
       problem: `The members present different cluster certificates: ${groups.join('; ')}`,
       repair: `Set it again: ${microctl(facts, 'certificates set cluster cluster.crt cluster.key')}`,
+      console: null,
     },
   ];
 }

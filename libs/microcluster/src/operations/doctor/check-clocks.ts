@@ -21,7 +21,14 @@ export function checkClocks(facts: Facts): Finding[] {
     const problem = `The clock of this machine is ${formatSkew(now - time.earliest)} the other members'`;
     const member = facts.self?.name ?? '';
     return [
-      { severity: 'critical', check: 'clocks', member, problem, repair: repairFor('CLOCK_SKEW') },
+      {
+        severity: 'critical',
+        check: 'clocks',
+        member,
+        problem,
+        repair: repairFor('CLOCK_SKEW'),
+        console: null,
+      },
     ];
   }
   return facts.members.flatMap((member): Finding[] => {
@@ -34,6 +41,7 @@ export function checkClocks(facts: Facts): Finding[] {
         member: member.name,
         problem: `The clock of ${member.name} is ${formatSkew(skewOf(member)?.skewMs ?? 0)} this machine's`,
         repair: repairFor('CLOCK_SKEW'),
+        console: null,
       },
     ];
   });

@@ -44,12 +44,12 @@ function stall(member: string, process: DatabaseProcess): Finding[] {
   if (unresponsiveSeconds >= STALLED_SECONDS) {
     const problem = `The database process of ${member} has not responded for ${unresponsiveSeconds} s`;
     const repair = `The daemon restarts it after timeouts.stall. ${cause}`;
-    return [{ severity: 'critical', ...about, problem, repair }];
+    return [{ severity: 'critical', ...about, problem, repair, console: null }];
   }
   if (notApplyingSeconds >= STALLED_SECONDS) {
     const problem = `The leader ${member} has not applied a committed entry for ${notApplyingSeconds} s, so no write can complete`;
     const repair = `The daemon restarts its database process after timeouts.stall. ${REPORT_ENGINE_BUG}`;
-    return [{ severity: 'critical', ...about, problem, repair }];
+    return [{ severity: 'critical', ...about, problem, repair, console: null }];
   }
   if (process.stall_restarts === 0) return [];
   const [reason, repair] =
@@ -57,5 +57,13 @@ function stall(member: string, process: DatabaseProcess): Finding[] {
       ? ['had stopped applying committed entries', REPORT_ENGINE_BUG]
       : ['did not respond', cause];
   const problem = `The database process of ${member} was restarted ${ago} s ago because it ${reason}`;
-  return [{ severity: ago < RECENT_SECONDS ? 'warning' : 'info', ...about, problem, repair }];
+  return [
+    {
+      severity: ago < RECENT_SECONDS ? 'warning' : 'info',
+      ...about,
+      problem,
+      repair,
+      console: null,
+    },
+  ];
 }

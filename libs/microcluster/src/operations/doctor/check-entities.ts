@@ -16,6 +16,7 @@ export function checkEntities(facts: Facts): Finding[] {
       member: '',
       problem: `${problem} (on ${formatList(names.toSorted())})`,
       repair,
+      console: null,
     };
   });
 }

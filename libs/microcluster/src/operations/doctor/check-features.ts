@@ -1,4 +1,5 @@
 /** Reports what the doctor checks of libraries have found, and features that only some members have. */
+import { inConsole } from './console-repair.js';
 import { formatList, reportersOf, type Reporter } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -18,7 +19,9 @@ function findingsOf(member: Reporter, members: readonly Reporter[]): Finding[] {
     members.find(({ report }) =>
       report.findings?.some(({ check, scope }) => check === name && scope === 'cluster'),
     );
-  return (member.report.findings ?? []).flatMap(({ scope, ...finding }) => {
+  return (member.report.findings ?? []).flatMap(({ scope, offline, ...fields }) => {
+    // Only a summary is free of application data, and may become part of another finding.
+    const finding = { ...fields, ...(fields.summary !== undefined && { offline }) };
     if (scope === 'member') return [{ ...finding, member: member.name }];
     return firstToReport(finding.check) === member ? [{ ...finding, member: '' }] : [];
   });
@@ -36,6 +39,7 @@ function missingFeatures(members: readonly Reporter[]): Finding[] {
         member: name,
         problem: `${name} lacks features that other members have: ${formatList(missing)}`,
         repair: 'Install the same release on all members',
+        console: inConsole('open-updates'),
       },
     ];
   });

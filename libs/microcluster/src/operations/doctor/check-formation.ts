@@ -10,5 +10,6 @@ export function checkFormation({ formation = [], self }: Facts): Finding[] {
     member: self?.name ?? '',
     problem,
     repair: repair === '' ? "If this persists, read the daemon's log" : capitalize(repair),
+    console: null,
   }));
 }

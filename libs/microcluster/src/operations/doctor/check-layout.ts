@@ -1,8 +1,10 @@
 /** Checks the settings `voters`, `witness` and `failureDomain` across the members. */
 import { voterCountFor } from '@microcluster/dqlite/internal';
 import { sameAddress } from '../../protocol/address.js';
+import type { ConsoleRepair } from '../../protocol/overview.js';
 import { DEFAULT_VOTERS } from '../../settings/setting-types.js';
 import { mayServe } from './check-readiness.js';
+import { inConsole } from './console-repair.js';
 import {
   abbreviatedList,
   byName,
@@ -44,13 +46,17 @@ function checkServingMembers(facts: Facts, members: readonly MemberFacts[]): Fin
     unready.length > 0
       ? `Fix the other problems of ${namesOf(down)}`
       : `Start the daemon on ${namesOf(down)}`;
-  const repair =
-    down.length > 0
-      ? restore
-      : `Restart a witness without MICROCLUSTER_WITNESS, or add a member: ${microctl(facts, 'tokens add NAME')}`;
-  return serving.length === 0
-    ? [finding('critical', 'No member serves the application: only witnesses are online', repair)]
-    : [finding('warning', `Only one member serves the application: ${namesOf(serving)}`, repair)];
+  const add = 'Restart a witness without MICROCLUSTER_WITNESS, or add a member';
+  const repair = down.length > 0 ? restore : `${add}: ${microctl(facts, 'tokens add NAME')}`;
+  const offered = down.length > 0 ? null : inConsole('add-member', add);
+  if (serving.length === 0) {
+    const problem = 'No member serves the application: only witnesses are online';
+    return [finding('critical', problem, repair, offered)];
+  }
+  const problem = `Only one member serves the application: ${namesOf(serving)}`;
+  return [
+    { ...finding('warning', problem, repair, offered), offline: down.map(({ name }) => name) },
+  ];
 }
 
 function checkGoMembers(facts: Facts, members: readonly MemberFacts[]): Finding[] {
@@ -64,6 +70,7 @@ function checkGoMembers(facts: Facts, members: readonly MemberFacts[]): Finding[
       'warning',
       `${name} would undo the setting of ${wanted} voters: it runs Go Microcluster, which keeps ${DEFAULT_VOTERS} voters while it is the leader`,
       `Upgrade ${name} to this release with MICROCLUSTER_VOTERS=${wanted}, or remove it`,
+      { actions: [{ kind: 'remove-member', target: name }] },
     ),
     member: name,
   }));
@@ -83,6 +90,7 @@ function checkAgreement(facts: Facts, members: readonly MemberFacts[]): Finding[
       'warning',
       `The members disagree about the number of voters: ${groups.join('; ')}. The setting stays at ${layoutOf(facts).voters} until all agree`,
       'Give all members the same MICROCLUSTER_VOTERS or --voters, and restart them one at a time',
+      null,
     ),
   ];
 }
@@ -95,6 +103,7 @@ function checkSize(facts: Facts, members: number): Finding[] {
       'info',
       `The cluster has too few members for ${wanted} voters: its size of ${members} allows only ${voterCountFor(members, wanted)}`,
       `Add ${wanted - members} more: ${microctl(facts, 'tokens add NAME')}`,
+      inConsole('add-member', `Add ${wanted - members} more`),
     ),
   ];
 }
@@ -119,6 +128,7 @@ function checkFailureDomains(facts: Facts): Finding[] {
       'warning',
       `The loss of failure domain ${domain} would end the quorum: it has ${lost.length} of ${voters.length} voters (${namesOf(lost.toSorted(byName))})`,
       'Spread the members over three failure domains, of which one can have only a witness. Check MICROCLUSTER_FAILURE_DOMAIN on each member',
+      null,
     );
   });
 }
@@ -139,6 +149,11 @@ function namesOf(members: readonly { readonly name: string }[]): string {
   return abbreviatedList(members.map(({ name }) => name));
 }
 
-function finding(severity: Severity, problem: string, repair: string): Finding {
-  return { severity, check: 'layout', member: '', problem, repair };
+function finding(
+  severity: Severity,
+  problem: string,
+  repair: string,
+  offered: ConsoleRepair | null,
+): Finding {
+  return { severity, check: 'layout', member: '', problem, repair, console: offered };
 }

@@ -34,6 +34,7 @@ export function checkFileSystems(facts: Facts): Finding[] {
     member,
     problem: `${member || 'The daemon'} cannot ${fault === 'STATE_ON_TMPFS' ? 'rely on' : 'use'} its state directory: ${PROBLEMS[fault].description}`,
     repair: repairFor(fault),
+    console: null,
   }));
 }
 
@@ -46,6 +47,7 @@ function limitReached(reporters: readonly Reporter[]): Finding[] {
       member: '',
       problem: "The database has reached the limit of the voters' disks, so inserts are rejected",
       repair: 'Delete rows, or give the voters more disk space. Inserts then resume automatically',
+      console: null,
     },
   ];
 }
@@ -60,6 +62,7 @@ function capacity({ name, report }: Reporter): Finding[] {
       member: name,
       problem: `The database needs ${Math.ceil(needed / MIB)} MiB of disk space for its snapshots and its log, and ${name} has ${Math.floor(available / MIB)} MiB for them`,
       repair: `Delete rows, or give ${name} more disk space. Inserts are rejected while most voters have too little`,
+      console: null,
     },
   ];
 }
@@ -86,6 +89,7 @@ function disk({ name, address, report }: Reporter): Finding[] {
       member: name,
       problem: `The disk of ${name} has ${Math.floor(free / MIB)} MiB free of ${Math.floor(total / MIB)} MiB; ${consequence}`,
       repair: `On ${name}, free space on the file system of the state directory`,
+      console: null,
     },
   ];
 }
@@ -102,6 +106,7 @@ export function checkFreePages(facts: Facts): Finding[] {
       member: '',
       problem: `Deleted data takes ${Math.floor(free / MIB)} MiB of the database's ${Math.ceil(size / MIB)} MiB, in the memory and on the disk of the members`,
       repair: `Unless new data will fill that space, run: ${microctl(facts, 'database compact')}`,
+      console: null,
     },
   ];
 }

@@ -1,6 +1,7 @@
 /** Checks that the member table and the Raft configuration list the same members. */
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
+import { removalInConsole } from './console-repair.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { microctl, nodesOf } from './fact-queries.js';
@@ -20,6 +21,7 @@ export function checkMembership(facts: Facts): Finding[] {
         member: '',
         problem: 'The member table is empty: all of its rows were deleted',
         repair: repairFor('MEMBER_TABLE_EMPTY'),
+        console: null,
       },
     ];
   }
@@ -38,6 +40,12 @@ export function checkMembership(facts: Facts): Finding[] {
             : `${row.name} is in the member table at ${row.address}, but not in the Raft configuration`,
         repair:
           row.role === 'PENDING' ? `If no join is in progress, run: ${remove}` : `Run: ${remove}`,
+        console: removalInConsole(
+          row.name,
+          row.role === 'PENDING'
+            ? `If no join is in progress, remove ${row.name}`
+            : `Remove ${row.name}`,
+        ),
       });
       continue;
     }
@@ -50,6 +58,7 @@ export function checkMembership(facts: Facts): Finding[] {
         member: row.name,
         problem: `${row.name} is online, but its last heartbeat from the leader is ${Math.round(age / 1_000)} s old`,
         repair: repairFor('HEARTBEAT_STALE'),
+        console: null,
       });
     }
   }
@@ -63,6 +72,8 @@ export function checkMembership(facts: Facts): Finding[] {
       member: known?.name ?? '',
       problem: `The Raft configuration has a ${node.role} at ${node.address} that is not in the member table`,
       repair: `Run: ${microctl(facts, `cluster remove ${name} --address ${node.address} --force`)}`,
+      // The console removes only the members that the table has.
+      console: null,
     });
   }
   return findings;

@@ -33,6 +33,7 @@ function unmeasured({ name, report: { memory_error: error } }: Reporter): Findin
       member: name,
       problem: `${name} cannot measure its memory, so nothing keeps the database from outgrowing it: ${error}`,
       repair: `Let the daemon read /proc and /sys/fs/cgroup. Until then, keep the database below a third of the memory of ${name}`,
+      console: null,
     },
   ];
 }
@@ -56,13 +57,13 @@ function checkRestore(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   if (size - free >= MAX_TRANSACTION_BYTES * WARNING_SHARE) {
     const problem = `${data}, and a backup of more than ${MAX_TRANSACTION_BYTES / MIB} MiB cannot be restored`;
     const repair = `Delete rows. To load a larger backup into a new cluster, import a few tables at a time: ${microctl(facts, 'import BACKUP --replace --exclude TABLE')}`;
-    return [{ ...warning, member: '', problem, repair }];
+    return [{ ...warning, member: '', problem, repair, console: null }];
   }
   // A database near its limit has a finding of its own.
   if (size - free < largest * WARNING_SHARE || size >= limitOf(smallest) * WARNING_SHARE) return [];
   const problem = `${data}, and the memory of ${name} is enough to restore a backup of about ${Math.floor(largest / MIB)} MiB over it`;
   const repair = `Give ${name} more memory. Otherwise restore a larger backup into a new cluster, which needs no room for the present data`;
-  return [{ ...warning, member: name, problem, repair }];
+  return [{ ...warning, member: name, problem, repair, console: null }];
 }
 
 function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
@@ -91,6 +92,7 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
       member: name,
       problem: `The database has ${Math.ceil(size / MIB)} MiB, and the memory of ${name} is enough for ${Math.floor(limit / MIB)} MiB; ${consequence}`,
       repair: `Give ${name} at least ${Math.ceil(enough / MIB) + 1} MiB of memory. Otherwise delete rows, and ${compact}`,
+      console: null,
     },
   ];
 }

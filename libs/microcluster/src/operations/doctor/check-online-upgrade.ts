@@ -1,10 +1,16 @@
 /** Reports an online upgrade. The members serve throughout, so only a failed contract migration is a problem. */
+import { inConsole } from './console-repair.js';
 import { describePhase } from './describe-releases.js';
 import { formatList } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { releaseStateOf, type ReleaseState } from './release-state.js';
 import { rolloutOf } from './upgrade-state.js';
+
+const PAGES = new Map([
+  ['mixed', inConsole('open-updates')],
+  ['contract-pending', inConsole('open-members')],
+]);
 
 export function checkOnlineUpgrade(facts: Facts): Finding[] {
   const state = releaseStateOf(facts);
@@ -15,10 +21,20 @@ export function checkOnlineUpgrade(facts: Facts): Finding[] {
     const repair =
       "Fix the cause, which is in that member's log, or install a release with a corrected migration. A rollback is still possible";
     const summary = finding.problem;
-    return [{ ...finding, severity: 'warning', problem: `${summary}: ${error}`, summary, repair }];
+    return [
+      {
+        ...finding,
+        severity: 'warning',
+        problem: `${summary}: ${error}`,
+        summary,
+        repair,
+        console: inConsole('open-updates'),
+      },
+    ];
   }
   const repair = nextStep(state);
-  return repair === undefined ? [] : [{ ...finding, severity: 'info', repair }];
+  const offered = PAGES.get(state.phase) ?? null;
+  return repair === undefined ? [] : [{ ...finding, severity: 'info', repair, console: offered }];
 }
 
 function nextStep({ phase, members }: ReleaseState): string | undefined {

@@ -35,6 +35,7 @@ function checkConnections(facts: Facts): Finding[] {
           member: name,
           problem,
           repair: FREE_CONNECTIONS,
+          console: null,
         },
       ];
     });
@@ -65,6 +66,7 @@ function checkWriteLock(facts: Facts): Finding[] {
       member: '',
       problem: `Writers are waiting for the write lock: ${details.join('; ')}`,
       repair: rejected > 0 ? SHORTEN : `${SHORTEN}. ${SHED}`,
+      console: null,
     },
   ];
 }

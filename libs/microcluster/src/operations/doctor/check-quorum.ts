@@ -2,6 +2,8 @@
 import { voterCountFor } from '@microcluster/dqlite/internal';
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
+import type { ConsoleRepair } from '../../protocol/overview.js';
+import { inConsole } from './console-repair.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import {
@@ -24,12 +26,18 @@ export function checkQuorum(facts: Facts): Finding[] {
   if (votes === undefined) return withoutLeader(facts);
   const { voters, up, down, needed } = votes;
   const names = formatList(down.map((node) => nameAt(facts, node.address)));
-  const finding = (severity: Finding['severity'], problem: string, repair: string): Finding => ({
+  const finding = (
+    severity: Finding['severity'],
+    problem: string,
+    repair: string,
+    offered: ConsoleRepair | null,
+  ): Finding => ({
     severity,
     check: 'quorum',
     member: '',
     problem,
     repair,
+    console: offered,
   });
 
   if (facts.members.some(({ response }) => response.kind === 'skipped')) return [];
@@ -49,21 +57,21 @@ export function checkQuorum(facts: Facts): Finding[] {
         mayBeCutOff
           ? checkElsewhere(others) + recovery(facts)
           : `Start the daemon on ${names}, and check the network between the members`,
+        null,
       ),
     ];
   }
   const nodes = nodesOf(facts);
   if (nodes === undefined) return withoutLeader(facts);
   if (down.length > 0 && up.length === needed) {
-    return [
-      finding(
-        'warning',
-        `One more failure stops the cluster: ${up.length} of ${voters.length} voters online, ${needed} required`,
-        isAbsenceUncertain(facts)
-          ? `Check the network, and whether the daemon runs on ${names}; then run: ${microctl(facts, 'doctor')}`
-          : `Start the daemon on ${names}, or remove a permanently lost member: ${microctl(facts, 'cluster remove NAME --force')}`,
-      ),
-    ];
+    const problem = `One more failure stops the cluster: ${up.length} of ${voters.length} voters online, ${needed} required`;
+    const check = `Check the network, and whether the daemon runs on ${names}`;
+    const start = `Start the daemon on ${names}, or remove a permanently lost member`;
+    const [repair, advice] = isAbsenceUncertain(facts)
+      ? [`${check}; then run: ${microctl(facts, 'doctor')}`, check]
+      : [`${start}: ${microctl(facts, 'cluster remove NAME --force')}`, start];
+    const offline = down.map(({ address }) => nameAt(facts, address));
+    return [{ ...finding('warning', problem, repair, inConsole('open-members', advice)), offline }];
   }
   const timely = timelyVoters(facts).length;
   if (up.length > needed && timely <= needed) {
@@ -72,6 +80,7 @@ export function checkQuorum(facts: Facts): Finding[] {
         'warning',
         `One more failure can stop the cluster: ${timely} of ${voters.length} voters store new entries in time, ${needed} required`,
         'Fix the other problems before you stop or upgrade a voter',
+        null,
       ),
     ];
   }
@@ -81,6 +90,7 @@ export function checkQuorum(facts: Facts): Finding[] {
         'info',
         'A cluster of two members stops when its voter fails',
         `Add a third member: ${microctl(facts, 'tokens add NAME')}`,
+        inConsole('add-member', 'Add a third member'),
       ),
     ];
   }
@@ -92,6 +102,7 @@ export function checkQuorum(facts: Facts): Finding[] {
         `Only ${voters.length} of ${nodes.length} members are voters, although ${online} are online`,
         'Wait for the next role adjustment, then run the doctor again; if the problem persists, check the ' +
           "leader's log",
+        null,
       ),
     ];
   }
@@ -128,6 +139,7 @@ function withoutLeader(facts: Facts): Finding[] {
       member: '',
       problem: 'No member that responds knows of a database leader',
       repair: repairFor('QUORUM_LOST'),
+      console: null,
     },
   ];
 }

@@ -4,6 +4,7 @@ import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import { hasInvalidDates } from './check-certificates.js';
 import { hasWrongClock } from './check-clocks.js';
+import { inConsole, removalInConsole } from './console-repair.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
 import { isAbsenceUncertain } from './member-results.js';
@@ -42,6 +43,7 @@ export function checkOpenDatabases(facts: Facts): Finding[] {
       member: name,
       problem: `The database of ${name || address} is not open: ${report.database_status}`,
       repair: `${isRestarting(report) ? 'Wait for the restart. If this persists, on' : 'On'} ${name || address}, check the daemon's log, and that it can reach a quorum of voters`,
+      console: null,
     }));
 }
 
@@ -65,6 +67,7 @@ export function checkLocalDaemon(facts: Facts): Finding[] {
       repair: isUp
         ? repairFor('CONTROL_SOCKET_UNREACHABLE')
         : `Start the daemon's service, or the application itself with the state directory ${stateDir}`,
+      console: null,
     },
   ];
 }
@@ -84,6 +87,7 @@ function withoutCluster(facts: Facts): Finding {
     member: '',
     problem: 'The daemon is running, but it is not a member of a cluster',
     repair: `To create a cluster, run: ${init} --bootstrap; to join one, run: ${init} --token-file FILE`,
+    console: null,
   };
 }
 
@@ -109,10 +113,7 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
           check: 'daemon',
           member: knownName,
           problem: `${endpoint} does not respond: ${response.reason}`,
-          repair:
-            lacksQuorum(facts) || isAbsenceUncertain(facts)
-              ? `Check the network between this machine and ${name}, and whether its daemon is running`
-              : `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
+          ...repairOfSilent(facts, member),
         },
       ];
     case 'forbidden':
@@ -125,6 +126,10 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
           repair:
             `On ${name}, run: microctl doctor --fix; if ${name} no longer lists this member, stop this daemon, ` +
             'move its state directory aside, and join it again',
+          console: {
+            advice: `Open the console of ${name}, and choose “Repair” on its Overview. If ${name} no longer lists this member, stop this daemon, move its state directory aside, and join it again`,
+            actions: [],
+          },
         },
       ];
     case 'skipped':
@@ -137,6 +142,7 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
               member: knownName,
               problem: `${name} was not checked: ${response.reason}`,
               repair: repairFor('DOCTOR_CANNOT_READ_KEYS'),
+              console: null,
             },
           ];
     case 'report':
@@ -152,6 +158,7 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
             `${name} runs version ${response.version || 'unknown'} of a daemon that provides no report; its ` +
             'trust store, clock and disk were not checked',
           repair: 'No action is needed if it is another implementation, such as a Go member',
+          console: null,
         },
       ];
   }
@@ -166,6 +173,7 @@ function partitioned({ self }: Facts, member: MemberFacts, reason: string): Find
     member: name,
     problem: `${local} cannot reach ${name} at ${address}: ${reason}`,
     repair: `Check the network and the firewalls between ${local} and ${name}. ${name} is running, because ${formatList(reachedBy)} can reach it`,
+    console: null,
   };
 }
 
@@ -176,6 +184,7 @@ function declaredLost(facts: Facts, name: string): Finding {
     member: name,
     problem: `A recovery has declared ${name} lost, but it is still listed as a member`,
     repair: `Make sure that its daemon stays stopped, then run: ${microctl(facts, `cluster remove ${name} --force`)}`,
+    console: removalInConsole(name, 'Make sure that its daemon stays stopped, then remove it'),
   };
 }
 
@@ -186,12 +195,21 @@ function late(name: string): Finding {
     member: name,
     problem: `${name} responds, but its report timed out; its readiness, trust store, clock and disk were not checked`,
     repair: `If this persists, check the load and the disk of ${name}, and the bandwidth, the packet loss and the MTU of its link. On a slow network, raise timeouts.probe`,
+    console: null,
   };
 }
 
-/** The advice to remove a lost member. It is omitted for an unnamed node, which the membership check covers. */
-function removal(facts: Facts, name: string): string {
-  return name === ''
-    ? ''
-    : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;
+function repairOfSilent(facts: Facts, member: MemberFacts): Pick<Finding, 'repair' | 'console'> {
+  const name = member.name || member.address;
+  if (lacksQuorum(facts) || isAbsenceUncertain(facts)) {
+    const repair = `Check the network between this machine and ${name}, and whether its daemon is running`;
+    return { repair, console: lacksQuorum(facts) ? null : inConsole('open-members') };
+  }
+  const start = `On ${name}, check the network and start the daemon's service`;
+  // The membership check covers an unnamed node.
+  if (member.name === '') return { repair: start, console: null };
+  return {
+    repair: `${start}; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`,
+    console: removalInConsole(name, `${start}. If the machine is lost, remove it`),
+  };
 }

@@ -33,6 +33,7 @@ export function checkReadiness(facts: Facts, known: readonly Finding[]): Finding
           member: name,
           problem: `${summary}: ${check.reason}`,
           repair: repairOf(name, check),
+          console: null,
           ...(check.custom && { summary }),
         };
       });

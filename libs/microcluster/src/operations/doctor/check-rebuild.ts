@@ -22,6 +22,11 @@ export function checkRebuild(facts: Facts): Finding[] {
       repair:
         'Add the other members under their former names. Then restore a backup in the console, or run: ' +
         `${microctl(facts, 'restore FILE')}. To start without a backup, run: ${microctl(facts, 'start-empty')}`,
+      console: {
+        advice:
+          'Add the other members under their former names. Then restore a backup, or start without one',
+        actions: [{ kind: 'add-member' }, { kind: 'restore-backup' }, { kind: 'start-empty' }],
+      },
     },
   ];
 }

@@ -1,5 +1,6 @@
 /** Checks that the members store new entries in time, and that the voters reach each other. */
 import { describeLag } from '../../protocol/lagging-node.js';
+import { inConsole } from './console-repair.js';
 import { byName, isUp, lacksQuorum, nameAt, nodesOf } from './fact-queries.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -10,13 +11,15 @@ export function checkReplication(facts: Facts): Finding[] {
     const lag = lagOf(facts, member);
     if (lag === undefined || !isUp(facts, member) || hasStoppedStoring(member)) return [];
     const name = nameAt(facts, member.address);
+    const ifStuck = `If it makes no progress, check the disk of ${name}, and the bandwidth, the packet loss and the MTU of its link`;
     return [
       {
         severity: 'warning',
         check: 'replication',
         member: member.name,
         problem: `${name} does not store new entries in time: it ${describeLag(lag)}`,
-        repair: `To watch it catch up, run: microctl status. If it makes no progress, check the disk of ${name}, and the bandwidth, the packet loss and the MTU of its link`,
+        repair: `To watch it catch up, run: microctl status. ${ifStuck}`,
+        console: inConsole('open-members', `Watch it catch up. ${ifStuck}`),
       },
     ];
   });
@@ -38,6 +41,11 @@ export function checkCopies(facts: Facts): Finding[] {
       repair: isLayout
         ? 'Take backups. For a second copy, upgrade the leader to this release'
         : 'Take a backup, and start or repair the other members',
+      console: inConsole('open-backups'),
+      offline: nodes
+        .filter(({ role }) => role !== 'spare')
+        .map(({ address }) => nameAt(facts, address))
+        .filter((name) => name !== only),
     },
   ];
 }
@@ -64,6 +72,7 @@ export function checkLinks(facts: Facts): Finding[] {
         member: '',
         problem: `The link between the voters ${a.name} and ${b.name} is broken or too slow`,
         repair: `Check the network and the firewalls between ${a.name} and ${b.name}, in both directions. Both are running. Until the link works, do not stop a voter`,
+        console: null,
       })),
   );
 }

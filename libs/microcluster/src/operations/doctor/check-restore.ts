@@ -17,6 +17,7 @@ export function checkRestore(facts: Facts): Finding[] {
         member: name,
         problem: `${name} may still use data from before the restore: ${cause}`,
         repair: repairOf(name, pending),
+        console: null,
       },
     ];
   });

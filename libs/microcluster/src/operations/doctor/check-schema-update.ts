@@ -1,4 +1,5 @@
 /** Reports the members that wait before they run their `SCHEMA_UPDATE` program. */
+import { inConsole } from './console-repair.js';
 import { reportersOf } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -15,6 +16,7 @@ export function checkSchemaUpdate(facts: Facts): Finding[] {
         repair: deferral.overdue
           ? `Repair the member that ${name} waits for, finish its upgrade, or remove it if it is lost`
           : `Wait until ${name} runs its SCHEMA_UPDATE program`,
+        console: deferral.overdue ? inConsole('open-members') : null,
       },
     ];
   });

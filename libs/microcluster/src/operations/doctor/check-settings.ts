@@ -12,6 +12,7 @@ export function checkSettings(facts: Facts): Finding[] {
       member: name,
       problem,
       repair,
+      console: null,
     })),
   );
 }

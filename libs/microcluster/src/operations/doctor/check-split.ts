@@ -1,5 +1,6 @@
 /** Reports that a recovery has split the cluster, because members that it declared lost were only cut off. */
 import { adviceFor } from '../../state/recovery-declaration.js';
+import { inConsole } from './console-repair.js';
 import { formatList, microctl } from './fact-queries.js';
 import type { Facts, SplitMember } from './facts.js';
 import type { Finding } from './finding.js';
@@ -15,6 +16,7 @@ export function checkSplit(facts: Facts): Finding[] {
         member: facts.self?.name ?? '',
         problem: `This member has stopped serving, because a recovery has continued the cluster on ${where} without it. It keeps its data`,
         repair: adviceFor(lostMark, (command) => microctl(facts, command)),
+        console: null,
       },
     ];
   }
@@ -26,6 +28,7 @@ export function checkSplit(facts: Facts): Finding[] {
     member: name,
     problem: `${name}, which a recovery has declared lost, has come back and stopped serving. It may have writes that this cluster lacks`,
     repair: `On ${name}, run: microctl doctor`,
+    console: null,
   }));
 }
 
@@ -34,15 +37,17 @@ function split(facts: Facts, otherSide: readonly SplitMember[]): Finding {
   const cause = otherSide.some(({ isRecovered }) => isRecovered)
     ? `a recovery has declared this side lost, and a second cluster runs on ${names}`
     : `the old cluster still runs on ${names}, which a recovery has declared lost`;
+  const backUp = 'Send clients to one side only, and back up each side on one of its members';
+  const choose =
+    'Choose the side to keep, and copy the missing rows into it. Only then stop the daemons of the other side, ' +
+    'move their state directories aside, and replace those members';
   return {
     severity: 'critical',
     check: 'split',
     member: '',
     problem: `The cluster is split: ${cause}. Each side can have writes that the other lacks`,
-    repair:
-      `Send clients to one side only, and back up each side on one of its members: ${microctl(facts, 'backup FILE')}. ` +
-      'Choose the side to keep, and copy the missing rows into it. Only then stop the daemons of the other side, ' +
-      'move their state directories aside, and replace those members',
+    repair: `${backUp}: ${microctl(facts, 'backup FILE')}. ${choose}`,
+    console: inConsole('open-backups', `${backUp}. ${choose}`),
   };
 }
 

@@ -1,6 +1,8 @@
 /** Checks that each member can store entries, and reports damage to its copy of the database. */
+import type { ConsoleRepair } from '../../protocol/overview.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { causeOf } from '../../state/repair-cause.js';
+import { inConsole } from './console-repair.js';
 import { microctl, reportersOf, type Reporter } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
@@ -22,8 +24,20 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
       ? `Give ${name} as much disk space as the other members have`
       : `On ${name}, check the disk and the kernel's log`;
   const findings: Finding[] = [];
-  const add = (severity: Severity, problem: string, repair: string): void =>
-    void findings.push({ severity, check: 'disk', member: name, problem, repair });
+  const add = (
+    severity: Severity,
+    problem: string,
+    repair: string,
+    offered: ConsoleRepair | null,
+  ): void =>
+    void findings.push({
+      severity,
+      check: 'disk',
+      member: name,
+      problem,
+      repair,
+      console: offered,
+    });
   if (pending !== undefined) {
     add(
       'critical',
@@ -31,6 +45,7 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
       pending.obstacle === undefined
         ? `Wait while ${name} repairs itself. ${checkDisk}`
         : `${name} cannot repair itself yet, because ${pending.obstacle}`,
+      null,
     );
   } else if (failure !== undefined) {
     add(
@@ -38,6 +53,7 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
       `${name} cannot store entries: ${failure}`,
       `${checkDisk}. The member returns when its file system accepts writes again. Until then it does not count ` +
         'toward the quorum, so do not stop another voter',
+      null,
     );
   }
   if (unrepaired !== undefined) {
@@ -45,6 +61,7 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
       'critical',
       `The database of ${name} has failed its verification: ${unrepaired}`,
       `Take a backup. ${checkDisk}. With all voters online, run: ${microctl(facts, 'database verify')}`,
+      inConsole('open-backups'),
     );
   }
   if (last !== undefined && last.seconds_ago < MONTH_SECONDS) {
@@ -52,6 +69,7 @@ function findingsOf(facts: Facts, { name, report }: Reporter): Finding[] {
       last.seconds_ago < DAY_SECONDS ? 'warning' : 'info',
       `${name} repaired its database ${Math.floor(last.seconds_ago / 3_600)} h ago: ${last.damage}`,
       `${checkDisk}. Then delete ${STATE_LAYOUT.repairs.name} and any database/damaged.* in its state directory`,
+      null,
     );
   }
   return findings;

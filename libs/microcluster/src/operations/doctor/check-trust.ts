@@ -4,6 +4,7 @@ import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { chmodCommand } from '../../state/insecure-paths.js';
 import { fingerprintOrEmpty } from './check-certificates.js';
+import { inConsole } from './console-repair.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { microctl, nodesOf, reportersOf, type Reporter } from './fact-queries.js';
@@ -33,6 +34,7 @@ function insecurePaths({ self, insecurePaths: insecure }: Facts): Finding[] {
       `${writers} can write to ${path} (mode ${mode}), which lets them add trusted certificates; the daemon will ` +
       'not start again until this is fixed',
     repair: `Check for unexpected files, then run: ${chmodCommand([{ writers, path, mode }])}`,
+    console: null,
   }));
 }
 
@@ -55,6 +57,9 @@ function rowAgainstStore(
         severity: 'critical',
         problem: `${at.name} does not trust ${row.name}`,
         repair: isNode ? fixCommand : 'Resolve the membership finding for this member first',
+        console: isNode
+          ? inConsole('repair', `Add ${name} to the trust store of ${at.name}`)
+          : null,
         ...(isNode && {
           fix: { kind: 'trust-add', at: at.address, member: { name, address, certificate } },
         }),
@@ -74,6 +79,7 @@ function rowAgainstStore(
       severity: 'critical',
       problem: `The trust store of ${at.name} lists ${row.name} with ${differences.join(' and ')}`,
       repair: repairFor('TRUST_ENTRY_OUTDATED'),
+      console: null,
     },
   ];
 }
@@ -98,6 +104,9 @@ function unknownTrustEntries(
         repair: isRemoved
           ? `Run: ${microctl(facts, 'doctor --fix')}`
           : `Run: ${microctl(facts, `cluster remove ${name} --address ${address} --force`)}`,
+        console: isRemoved
+          ? inConsole('repair', `Remove ${name} from the trust store of ${at.name}`)
+          : null,
         ...(isRemoved && { fix: { kind: 'trust-remove', at: at.address, name } }),
       } satisfies Finding;
     });

@@ -66,6 +66,7 @@ describe('an upgrade in progress', () => {
           'The upgrade is waiting for c3, which has 1 application migration and 6 framework migrations; the new release has 2 application migrations and 6 framework migrations',
         repair:
           'On c3, install the new release and start its daemon; if the machine is lost: microctl --state-dir /var/lib/x cluster remove c3 --force',
+        console: expect.objectContaining({ actions: [{ kind: 'remove-member', target: 'c3' }] }),
       },
     ]);
   });

@@ -1,6 +1,7 @@
 /** Tells the operator the next step of a rolling upgrade: roll back, wait, or upgrade the remaining members. */
 import { isDeepStrictEqual } from 'node:util';
 import { describeSchema } from '../../database/tables/schema-versions.js';
+import { inConsole, removalInConsole } from './console-repair.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { isAbsenceUncertain } from './member-results.js';
@@ -20,11 +21,15 @@ export function checkUpgrade(facts: Facts): Finding[] {
   const version = rolloutOf(facts);
   if (version === undefined) return steps;
   // A rollout takes these steps itself. Keep the critical findings, because other checks omit what they explain.
-  const repair = `Do not upgrade or roll back members manually. Open the page Updates, or run: ${microctl(facts, 'update status')}`;
+  const advice = 'Do not upgrade or roll back members manually';
+  const offered = inConsole('open-updates', advice);
+  const repair = `${advice}. Open the page Updates, or run: ${microctl(facts, 'update status')}`;
   const problem = `An update to ${version} is running`;
   return [
-    ...steps.filter(({ severity }) => severity === 'critical').map((it) => ({ ...it, repair })),
-    { severity: 'info', check: 'versions', member: '', problem, repair },
+    ...steps
+      .filter(({ severity }) => severity === 'critical')
+      .map((it) => ({ ...it, repair, console: offered })),
+    { severity: 'info', check: 'versions', member: '', problem, repair, console: offered },
   ];
 }
 
@@ -62,30 +67,41 @@ function rollBack({ upgraded, behind }: Upgrade, failed: readonly UpgradeMember[
       `The upgrade failed on ${namesOf(failed)}: a migration cannot be applied. The data is unchanged, and the ` +
       "daemon's log has the reason",
     repair: `Roll back: install the previous release on ${namesOf(order)}, and ${restart}${others}`,
+    console: null,
   };
 }
 
 function progress(problem: string): Finding {
-  return { severity: 'warning', check: 'versions', member: '', problem, repair: RUN_AGAIN };
+  return {
+    severity: 'warning',
+    check: 'versions',
+    member: '',
+    problem,
+    repair: RUN_AGAIN,
+    console: null,
+  };
 }
 
 function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeMember): Finding {
   const { name, release, activity } = member;
   const isOutage = behind.every((candidate) => candidate.activity === 'down');
   const install = `On ${name}, install the new release and`;
-  const ifLost =
-    lacksQuorum(facts) || isAbsenceUncertain(facts)
-      ? ''
-      : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;
+  const advice =
+    activity === 'down'
+      ? `${install} start its daemon`
+      : `${install} restart its daemon${behind.length > 1 ? '. Upgrade one member at a time' : ''}`;
+  const mayBeLost = activity === 'down' && !lacksQuorum(facts) && !isAbsenceUncertain(facts);
   return {
     severity: isOutage ? 'critical' : 'warning',
     check: 'versions',
     member: name,
     problem: `The upgrade is waiting for ${name}, which has ${describeRelease(release, target)}`,
-    repair:
-      activity === 'down'
-        ? `${install} start its daemon${ifLost}`
-        : `${install} restart its daemon${behind.length > 1 ? '. Upgrade one member at a time' : ''}`,
+    repair: mayBeLost
+      ? `${advice}; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`
+      : advice,
+    console: mayBeLost
+      ? removalInConsole(name, `${advice}. If the machine is lost, remove it`)
+      : null,
   };
 }
 

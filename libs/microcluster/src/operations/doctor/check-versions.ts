@@ -1,6 +1,7 @@
 /** Checks that all members run the same release, schema version, API extensions and engine. */
 import { describeSchema } from '../../database/tables/schema-versions.js';
 import { repairFor } from '../../errors/hints.js';
+import { inConsole } from './console-repair.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { releaseStateOf } from './release-state.js';
@@ -23,6 +24,7 @@ export function checkVersions(facts: Facts): Finding[] {
       what: 'database engines',
       of: ({ engine }) => engine,
       repair: repairFor('ENGINES_DIFFER'),
+      console: inConsole('open-members'),
     }),
     ...embedded(members),
   ];
@@ -36,6 +38,7 @@ function differingReleases(members: readonly Reporter[]): Finding[] {
       what: 'versions',
       of: ({ version }) => version,
       repair: repairFor('VERSIONS_DIFFER'),
+      console: inConsole('open-updates'),
     }),
     ...differing(members, {
       severity: 'warning',
@@ -47,6 +50,7 @@ function differingReleases(members: readonly Reporter[]): Finding[] {
           external: report.schema_external_version,
         }),
       repair: repairFor('SCHEMA_VERSIONS_DIFFER'),
+      console: inConsole('open-updates'),
     }),
     ...differing(members, {
       severity: 'warning',
@@ -54,6 +58,7 @@ function differingReleases(members: readonly Reporter[]): Finding[] {
       what: 'API extensions',
       of: ({ extensions }) => extensions.join(' '),
       repair: repairFor('API_EXTENSIONS_DIFFER'),
+      console: inConsole('open-updates'),
     }),
   ];
 }
@@ -64,6 +69,7 @@ interface Comparison {
   readonly what: string;
   readonly of: (report: Reporter['report']) => string;
   readonly repair: string;
+  readonly console: Finding['console'];
 }
 
 function differing(members: readonly Reporter[], comparison: Comparison): Finding[] {
@@ -79,6 +85,7 @@ function differing(members: readonly Reporter[], comparison: Comparison): Findin
       member: '',
       problem: `The members have different ${comparison.what} (${described.join('; ')})`,
       repair: comparison.repair,
+      console: comparison.console,
     },
   ];
 }
@@ -93,6 +100,7 @@ function embedded(members: readonly Reporter[]): Finding[] {
       member: only.name,
       problem: 'The embedded engine keeps only one copy of the data, and no member can join',
       repair: repairFor('ENGINE_EMBEDDED'),
+      console: null,
     },
   ];
 }

@@ -1,6 +1,7 @@
 /** Checks that exactly one member holds the virtual address, and that the others could take it over. */
 import type { OverviewVirtualAddress } from '../../protocol/overview.js';
 import { awaitsRestore } from './check-rebuild.js';
+import { inConsole } from './console-repair.js';
 import { abbreviatedList, byName, isWitness, reportersOf } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -35,7 +36,9 @@ export function checkVirtualAddress(facts: Facts): Finding[] {
   return findings.map((finding) => ({ check: 'virtual-address', member: '', ...finding }));
 }
 
-type Problem = Pick<Finding, 'severity' | 'problem' | 'repair'> & { readonly member?: string };
+type Problem = Pick<Finding, 'severity' | 'problem' | 'repair' | 'console'> & {
+  readonly member?: string;
+};
 
 function wrongHolders(
   { address, holders }: OverviewVirtualAddress,
@@ -49,6 +52,7 @@ function wrongHolders(
         problem: `More than one member holds the virtual address ${address}: ${abbreviatedList(holders)}`,
         repair:
           'Check that keepalived runs on them with the same MICROCLUSTER_VIRTUAL_ROUTER_ID, and that their network and firewalls pass VRRP (IP protocol 112)',
+        console: null,
       },
     ];
   }
@@ -58,6 +62,7 @@ function wrongHolders(
       severity: isComplete ? 'critical' : 'warning',
       problem: `No member ${isComplete ? '' : 'that responds '}holds the virtual address ${address}`,
       repair: `Check that keepalived runs on the members, and that no other machine claims the address. ${SEE_LOG}`,
+      console: null,
     },
   ];
 }
@@ -70,6 +75,7 @@ function stoppedKeepaliveds(facts: Facts): Problem[] {
       member: name,
       problem: `${name} cannot take over the virtual address, because keepalived does not check its daemon`,
       repair: `Start keepalived on ${name}, and check MICROCLUSTER_METRICS. ${SEE_LOG}`,
+      console: null,
     }));
 }
 
@@ -81,6 +87,7 @@ function unservedAddresses(facts: Facts): Problem[] {
       member: name,
       problem: `No public server of ${name} listens on the virtual address`,
       repair: `On ${name}, let the server listen on all interfaces: 0.0.0.0 for IPv4, or [::] for IPv4 and IPv6`,
+      console: null,
     }));
 }
 
@@ -92,12 +99,13 @@ function missingSettings(facts: Facts): Problem[] {
   const candidates = facts.members.filter((member) => !isWitness(facts, member)).length;
   const lacking = reporters.filter(({ report }) => report.virtual_address === undefined);
   if (lacking.length === 0 || lacking.length === reporters.length) return [];
+  const onEach = 'Set MICROCLUSTER_VIRTUAL_ADDRESS on them, and restart them one at a time';
   return [
     {
       severity: lacking.length === candidates - 1 ? 'warning' : 'info',
       problem: `Some members have no virtual address, and cannot take it over: ${abbreviatedList(lacking.map(({ name }) => name))}`,
-      repair:
-        'Set MICROCLUSTER_VIRTUAL_ADDRESS on them, and restart them one at a time. To set one address for all members instead, run: microctl virtual-address set ADDRESS',
+      repair: `${onEach}. To set one address for all members instead, run: microctl virtual-address set ADDRESS`,
+      console: inConsole('set-virtual-address', `${onEach}, or set one address for all members`),
     },
   ];
 }
@@ -112,6 +120,7 @@ function overriddenSettings(facts: Facts): Problem[] {
         member: name,
         problem: `${name} uses its own virtual address ${address}, and not the cluster's, ${ofCluster}`,
         repair: `Remove MICROCLUSTER_VIRTUAL_ADDRESS on ${name}, and restart its daemon`,
+        console: null,
       },
     ];
   });
@@ -125,6 +134,7 @@ function differentSettings(addresses: readonly OverviewVirtualAddress[]): Proble
       problem: `The members have different virtual addresses: ${abbreviatedList(addresses.map(({ address }) => address))}`,
       repair:
         'Give all members the same MICROCLUSTER_VIRTUAL_ADDRESS, and restart them one at a time',
+      console: null,
     },
   ];
 }

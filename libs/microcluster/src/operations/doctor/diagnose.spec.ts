@@ -111,8 +111,12 @@ const cases: readonly Case[] = [
     }),
     found: [
       { severity: 'warning', check: 'address', member: 'c2' },
-      { severity: 'warning', check: 'daemon', member: 'c3' },
-      { severity: 'warning', check: 'quorum', problem: expect.stringContaining('2 of 3 voters') },
+      {
+        severity: 'warning',
+        check: 'daemon',
+        member: 'c3',
+        problem: expect.stringContaining('2 of 3 voters'),
+      },
     ],
   },
   {
@@ -439,15 +443,15 @@ const cases: readonly Case[] = [
     found: [
       {
         severity: 'critical',
-        member: 'c1',
-        problem: 'The member certificate of c1 expired on 2026-05-31 and is no longer trusted',
-        repair: expect.stringMatching(/^Check the clocks first(?!.*remove).*certificates renew$/i),
+        member: '',
+        problem: 'The cluster certificate expired on 2026-05-31 and is no longer trusted',
+        repair: expect.stringMatching(/copy its cluster.crt.*Otherwise stop all daemons/),
       },
       {
         severity: 'critical',
         member: 'c1',
-        problem: 'The cluster certificate of c1 expired on 2026-05-31 and is no longer trusted',
-        repair: expect.stringMatching(/copy its cluster.crt.*Otherwise stop all daemons/),
+        problem: 'The member certificate of c1 expired on 2026-05-31 and is no longer trusted',
+        repair: expect.stringMatching(/^Check the clocks first(?!.*remove).*certificates renew$/i),
       },
     ],
   },
@@ -585,7 +589,6 @@ const cases: readonly Case[] = [
     }),
     found: [
       { check: 'daemon' },
-      { check: 'quorum' },
       { check: 'certificates', member: 'c1', repair: 'On c1, run: microctl certificates renew' },
     ],
   },
@@ -814,6 +817,14 @@ describe('the doctor', () => {
     for (const { repair } of cases.flatMap(({ facts }) => diagnose(facts))) {
       expect(repair).not.toMatch(/(?<!: |")microctl |(?<![Rr]un: )(?:chmod|timedatectl|npm) /);
       expect(repair).not.toMatch(/: microctl [^;.]*(?:, | (?:and|on|or|then) )/);
+    }
+  });
+
+  it('links every repair whose command the console has, and omits that command there', () => {
+    const command = /microctl [^;.]*(?:remove \w+ --force|tokens add|doctor --fix|renew --cluster)/;
+    for (const finding of cases.flatMap(({ facts }) => diagnose(facts))) {
+      expect(finding).toHaveProperty('console');
+      expect(finding.console?.advice ?? finding.repair).not.toMatch(command);
     }
   });
 

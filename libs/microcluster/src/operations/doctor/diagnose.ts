@@ -35,6 +35,7 @@ import { checkVersions } from './check-versions.js';
 import { checkVirtualAddress } from './check-virtual-address.js';
 import type { Facts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
+import { mergeIntoOfflineMembers } from './offline-members.js';
 
 /** In the order in which an operator should act: causes before their consequences, safe repairs before removals. */
 const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
@@ -79,9 +80,12 @@ const SEVERITIES: readonly Severity[] = ['critical', 'warning', 'info'];
 /** All findings, most severe first, and then in the order of the checks. The list is empty for a healthy cluster. */
 export function diagnose(facts: Facts): Finding[] {
   const causes = CHECKS.flatMap((check) => check(facts).toSorted(byMember));
-  return [...causes, ...checkReadiness(facts, causes).toSorted(byMember)]
-    .filter((finding) => !isExplainedBySplit(facts, finding))
-    .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+  const findings = [...causes, ...checkReadiness(facts, causes).toSorted(byMember)].filter(
+    (finding) => !isExplainedBySplit(facts, finding),
+  );
+  return mergeIntoOfflineMembers(facts, findings).toSorted(
+    (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),
+  );
 }
 
 function byMember(a: Finding, b: Finding): number {

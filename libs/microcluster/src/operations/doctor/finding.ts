@@ -1,4 +1,5 @@
 /** The doctor's output. */
+import type { ConsoleRepair } from '../../protocol/overview.js';
 
 /**
  * - `critical`: something does not work.
@@ -55,4 +56,16 @@ export interface Finding<TFix = Fix> {
   readonly summary?: string | undefined;
   /** Present if `doctor --fix` can repair the problem. */
   readonly fix?: TFix;
+  /**
+   * How the console offers the repair, or `null` if it cannot. A test requires it in every check.
+   *
+   * @internal
+   */
+  readonly console?: ConsoleRepair | null | undefined;
+  /**
+   * The members whose absence causes this finding. See `offline-members.ts`.
+   *
+   * @internal
+   */
+  readonly offline?: readonly string[] | undefined;
 }

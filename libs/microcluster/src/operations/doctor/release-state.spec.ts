@@ -51,7 +51,7 @@ it('does not advise an upgrade to a release whose only member is down', () => {
     members: [member(1, [1, 1, 2]), member(2, [1, 1, 2]), machine(3, unreachable)],
   });
   expect(releasesOf(facts).schemas[0].pending).toEqual([{ version: 2, name: '', kind: 'unknown' }]);
-  expect(diagnose(facts).map(({ check }) => check)).toEqual(['daemon', 'quorum']);
+  expect(diagnose(facts).map(({ check }) => check)).toEqual(['daemon']);
 });
 
 it("advises a rollback if a library's migration has failed", () => {

@@ -19,6 +19,7 @@ import { isRejected } from '../../database/engine/decide-capacity.js';
 import type { RaftView } from '../../database/engine/database-runtime.js';
 import { LIBRARY_LABEL } from '../../database/engine/library-label.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
+import type { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
@@ -99,7 +100,8 @@ export interface ReportBuilderDeps extends LocalFilesDeps {
   readonly writes: { readonly report: WriteLoadReport | undefined };
   readonly management: Pick<ManagementServer, 'url' | 'certificate' | 'isEnabled'>;
   readonly servers: Pick<ServerListeners, 'closedPublicServers'>;
-  readonly listeners: Pick<ListenerSet, 'keyPairsForBrowsers'>;
+  readonly declared: Pick<DeclaredServers, 'additional'>;
+  readonly listeners: Pick<ListenerSet, 'keyPairsForBrowsers' | 'keyPairOf'>;
   readonly entities: Pick<EntityCheck, 'mismatches'>;
   readonly virtualAddress: { readonly status: MemberReport['virtual_address'] };
 }
@@ -337,26 +339,44 @@ export class ReportBuilder {
     known: readonly Exposure[],
   ): MemberReport['exposed_keys'] {
     const { state, identity } = this.deps;
-    const local = new Map([[publicKeyIdOf(identity.server.certificate), 'server']]);
-    if (identity.hasCluster) local.set(publicKeyIdOf(identity.cluster.certificate), 'cluster');
+    const local = this.presented().map(({ name, pem }) => ({ name, key: publicKeyIdOf(pem) }));
+    const keyOf = (name: string) => local.find((it) => it.name === name)?.key;
     // If the server key is also the cluster key, every member has it.
-    const isShared = identity.hasCluster && local.size === 1;
+    const isShared = identity.hasCluster && keyOf('server') === keyOf('cluster');
     const shared = isShared ? [{ name: 'server', file: path.join(state.path, 'cluster.key') }] : [];
     return [
       ...[...inFiles, ...shared].map(({ name, file }) => ({ name, how: 'file', detail: file })),
-      ...known.flatMap(({ key, how, member }) => {
-        const name = local.get(key);
-        return name === undefined ? [] : [{ name, how, detail: member }];
-      }),
+      ...known.flatMap(({ key, how, member }) =>
+        local
+          .filter((it) => it.key === key && !(isShared && it.name === 'server'))
+          // Omit a deleted key of a server, because only its CA can replace the certificate.
+          .filter(({ name }) => how !== 'left' || name === 'cluster' || name === 'server')
+          .map(({ name }) => ({ name, how, detail: member })),
+      ),
     ];
   }
 
   private certificates(): MemberReport['certificates'] {
-    const { server, hasCluster } = this.deps.identity;
-    const pairs = [['server', server.certificate]];
-    if (hasCluster) pairs.push(['cluster', this.deps.identity.cluster.certificate]);
-    const { certificate } = this.deps.management;
-    if (certificate !== undefined) pairs.push([MANAGEMENT_CERTIFICATE, certificate]);
-    return pairs.map(([name = '', pem = '']) => describeCertificate(name, pem));
+    return this.presented().map(({ name, pem, isPublic }) => ({
+      ...describeCertificate(name, pem),
+      ...(isPublic === true && { public: true }),
+    }));
+  }
+
+  /** Omits the servers that present the member's or the cluster's certificate. */
+  private presented(): { name: string; pem: string; isPublic?: boolean }[] {
+    const { identity, management, declared, listeners } = this.deps;
+    const own = [{ name: 'server', pem: identity.server.certificate }];
+    if (identity.hasCluster) own.push({ name: 'cluster', pem: identity.cluster.certificate });
+    const servers = declared.additional.flatMap(({ name, isPublic }) => {
+      const pem = listeners.keyPairOf(name)?.certificate;
+      return pem === undefined || own.some((it) => it.pem === pem) ? [] : [{ name, pem, isPublic }];
+    });
+    const { certificate: pem } = management;
+    return [
+      ...own,
+      ...(pem === undefined ? [] : [{ name: MANAGEMENT_CERTIFICATE, pem }]),
+      ...servers,
+    ];
   }
 }

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { backupStatusSchema } from '../../protocol/backup-status.js';
 import { goObject } from '../../protocol/go-object.js';
 import { laggingNodeSchema } from '../../protocol/lagging-node.js';
+import type { ConsoleAction } from '../../protocol/overview.js';
 import { pendingRestoreSchema } from '../../protocol/restore.js';
 import {
   addressSchema,
@@ -35,6 +36,8 @@ const certificateSchema = goObject({
   not_after: timeSchema,
   /** Set for a generated certificate that this member would renew with one that does not expire. */
   renewable: z.boolean().optional(),
+  /** Set for the certificate of a public server. */
+  public: z.boolean().optional(),
 });
 
 const exposedKeySchema = goObject({
@@ -65,6 +68,12 @@ const databaseProcessSchema = goObject({
 /** The summary of the finding that replaces the results of a check that has thrown or timed out. */
 export const CHECK_FAILED = 'The check could not be completed';
 
+/** Accepts any kind, because a newer member may know more of them. */
+const actionSchema = z.object({
+  kind: z.string() as z.ZodType<ConsoleAction['kind'], string>,
+  target: z.string().optional(),
+});
+
 /** What a library's doctor check has found. */
 export const reportedFindingSchema = z.object({
   check: z.string(),
@@ -74,10 +83,14 @@ export const reportedFindingSchema = z.object({
   /** The problem without application data. See `CheckFinding`. */
   summary: z.string().optional(),
   scope: z.enum(['member', 'cluster']).default('member'),
+  console: z
+    .object({ advice: z.string().optional(), actions: z.array(actionSchema).readonly() })
+    .nullish(),
+  offline: z.array(z.string()).optional(),
 });
 export type ReportedFinding = z.output<typeof reportedFindingSchema>;
 
-const adviceSchema = reportedFindingSchema.omit({ check: true, scope: true, summary: true });
+const adviceSchema = reportedFindingSchema.pick({ severity: true, problem: true, repair: true });
 
 const failedCheckSchema = z.object({
   name: z.string(),

@@ -98,21 +98,23 @@ export function problemOf(
 ): Problem {
   const { id, severity, check, member, fix } = finding;
   const mayHaveData = finding.isFromLibrary || finding.summary !== undefined;
-  const { problem, repair } = mayHaveData && !mayReadData ? withheld(finding) : finding;
+  const shown = mayHaveData && !mayReadData ? withheld(finding) : finding;
   return {
     id,
     severity,
     check,
     member,
-    problem,
-    repair,
+    problem: shown.problem,
+    repair: shown.repair,
+    console: shown.console ?? null,
     since,
     fix: fix ? { id: fixId(fix), description: describeFix(fix), scope: scopeOfFix(fix) } : null,
   };
 }
 
-function withheld({ check, summary, repair }: Finding): Pick<Finding, 'problem' | 'repair'> {
-  if (summary !== undefined) return { problem: summary, repair };
+function withheld(finding: Finding): Pick<Finding, 'problem' | 'repair' | 'console'> {
+  const { check, summary } = finding;
+  if (summary !== undefined) return { ...finding, problem: summary };
   return {
     problem: `The check "${check}" has found a problem`,
     repair:

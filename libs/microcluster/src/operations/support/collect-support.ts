@@ -42,7 +42,7 @@ export async function collectSupport(
   const call = { signal, timeoutMs: requestTimeoutOf(options) };
   const facts = allowedFacts(await collectFacts(daemon, options));
   const contents = new ArchiveContents();
-  const findings = diagnose(facts).map(({ fix: _fix, ...finding }) => finding);
+  const findings = diagnose(facts).map(({ fix: _fix, console: _console, ...finding }) => finding);
   contents.addJson('doctor.json', findings);
   contents.addJson('versions.json', versionsOf(facts));
   if (facts.table === undefined) {
