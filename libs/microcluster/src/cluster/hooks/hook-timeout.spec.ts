@@ -1,6 +1,7 @@
 /** Hooks that finish in time, too late, or never. */
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { expect, it } from 'vitest';
-import { runHookWithTimeout } from './hook-timeout.js';
+import { runHookWithTimeout, timeBefore } from './hook-timeout.js';
 
 const LONG_MS = 60_000;
 const never = new Promise<void>(() => undefined);
@@ -47,4 +48,14 @@ it('stops waiting for a hook when the caller aborts', async () => {
   const reason = new Error('the database is closing');
   caller.abort(reason);
   await expect(run).rejects.toBe(reason);
+});
+
+it.each([
+  [4, 2],
+  [10, 7],
+  [20, 15],
+  [50, 30],
+  [600, 570],
+])('gives a hook of an operation with %i s left %i s', (left, expected) => {
+  expect(timeBefore(performance.now() + left * 1_000, 30_000) / 1_000).toBeCloseTo(expected, 0);
 });

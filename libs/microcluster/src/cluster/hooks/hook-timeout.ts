@@ -11,6 +11,8 @@ import type { HookName } from './lifecycle-hooks.js';
 
 /** The timeout of a caller that states none, in milliseconds. It is the default of a join and a removal. */
 const ASSUMED_TIMEOUT_MS = 300_000;
+/** The time for the steps after a hook on a busy cluster, in milliseconds. It does not shrink with the caller's timeout. */
+const LAST_STEPS_MS = 3_000;
 
 /** When a caller gives up, in milliseconds of a monotonic clock. `undefined` if it has not said, `Infinity` if never. */
 export type CallerDeadline = number | undefined;
@@ -64,7 +66,8 @@ export async function runHookWithTimeout(
 /** How long a hook may take, so that the rest of its operation still ends before `deadline`. In milliseconds. */
 export function timeBefore(deadline: number, reserveMs: number): number {
   const leftMs = deadline - performance.now();
-  return Math.round(Math.max(0, Math.min(reserveMs, leftMs * 0.75), leftMs - reserveMs));
+  const shareMs = Math.max(leftMs * 0.5, Math.min(leftMs * 0.75, leftMs - LAST_STEPS_MS));
+  return Math.round(Math.max(0, Math.min(reserveMs, shareMs), leftMs - reserveMs));
 }
 
 /**
