@@ -69,7 +69,9 @@ describe.skipIf(process.getuid?.() !== 0)('a state directory on a read-only file
 
 it.each([
   ['EINVAL', '10.0.0.2', 'blackhole route'],
-  ['EINVAL', 'fe80::1%eth0', 'blackhole route'],
+  ['EINVAL', 'fe80::1%lo', 'blackhole route'],
+  ['EINVAL', 'fe80::1%missing0', 'names no active network interface'],
+  ['ETIMEDOUT', 'fe80::1%missing0', 'names no active network interface'],
   ['EINVAL', 'fe80::1', 'the address is incomplete'],
   ['EACCES', '10.0.0.2', 'prohibits the connection'],
   ['EADDRNOTAVAIL', 'fd00::2', 'no usable address'],

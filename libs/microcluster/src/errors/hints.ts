@@ -1,4 +1,5 @@
 /** Looks up advice in the catalog of problems. The CLI loads this file, so keep its imports light. */
+import { networkInterfaces } from 'node:os';
 import { causesOf, errorMessage, stringProperty } from './causes.js';
 import {
   PROBLEMS,
@@ -15,7 +16,9 @@ const REASONS_BY_NAME: ReadonlyMap<string, Reason> = new Map(Object.entries(REAS
 
 /** Node's message for a failed file operation. The message survives where `code` does not, such as in a response. */
 const FILE_ERROR_MESSAGE = /^(E[A-Z]+): (?:[\w ]+, \w+ '(.*)'|.*)$/s;
-const LINK_LOCAL_WITHOUT_ZONE = /^fe[89ab][\da-f]:[^%]*$/i;
+const LINK_LOCAL = /^fe[89ab][\da-f]:/i;
+/** Node ignores an unknown zone. Linux then reports the code of a blackhole route, or Node tries another interface. */
+const WRONG_ZONE_CODES = new Set(['EINVAL', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
 
 /** The hint for a problem, as a lowercase clause. */
 export function hintFor(code: ProblemCode, values: TemplateValues = {}): string {
@@ -45,13 +48,23 @@ export function findReason(name: string): Reason | undefined {
 export function findSystemProblem(operation: SystemOperation, error: unknown): Problem | undefined {
   const code = stringProperty(error, 'code');
   if (code === undefined) return undefined;
-  // Linux reports a missing zone with the same code as a blackhole route.
-  const lacksZone =
-    code === 'EINVAL' && LINK_LOCAL_WITHOUT_ZONE.test(stringProperty(error, 'address') ?? '');
-  if (operation === 'connect-member' && lacksZone) return PROBLEMS.ADDRESS_INCOMPLETE;
+  const ofZone = operation === 'connect-member' && findZoneProblem(code, error);
+  if (ofZone) return ofZone;
   return Object.values<Problem>(PROBLEMS).find(
     ({ system }) => system?.[0] === operation && system.includes(code),
   );
+}
+
+function findZoneProblem(code: string, error: unknown): Problem | undefined {
+  const [ip = '', zone] = (stringProperty(error, 'address') ?? '').split('%');
+  if (!LINK_LOCAL.test(ip) || !WRONG_ZONE_CODES.has(code)) return undefined;
+  if (zone === undefined) return PROBLEMS.ADDRESS_INCOMPLETE;
+  try {
+    return zone in networkInterfaces() ? undefined : PROBLEMS.ZONE_UNKNOWN;
+  } catch {
+    // A sandbox can forbid listing the interfaces.
+    return undefined;
+  }
 }
 
 /**

@@ -531,6 +531,11 @@ export const PROBLEMS = {
     description: 'the address is incomplete',
     hint: 'add an IPv6 zone, such as %eth0',
   },
+  ZONE_UNKNOWN: {
+    description:
+      'the zone of this link-local address names no active network interface of this machine',
+    hint: 'give the interface the same name on all machines, or use addresses that are not link-local',
+  },
   PEER_CERTIFICATE_EXPIRED: {
     system: ['connect-member', 'CERT_HAS_EXPIRED'],
     description: 'its certificate has expired',

@@ -10,11 +10,12 @@ import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import type { Release } from '../../database/migrations/apply/check-versions.js';
 import { toError } from '../../errors/causes.js';
 import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
-import { explain, findReason, identifyReason } from '../../errors/hints.js';
+import { explain, findReason, findSystemProblem, identifyReason } from '../../errors/hints.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { PROBLEMS } from '../../errors/problems.js';
 import type { ErrorReason } from '../../errors/reasons.js';
 import { specificError } from '../../errors/specific-error.js';
+import { Address } from '../../protocol/address.js';
 import type { JoinToken } from '../../protocol/join-token.js';
 import { isLoopback } from '../../protocol/member-address.js';
 import type { TokenResponse } from '../../protocol/schemas.js';
@@ -124,7 +125,9 @@ export class JoinRequest {
       certificate = await fetchPeerCertificate(address, timeout, routeTo(address, args).via);
     } catch (cause) {
       signal.throwIfAborted();
-      const text = `Cannot connect to ${address}: ${explain(PROBLEMS.CONNECT_TIMEOUT)}`;
+      const timedOut = { code: 'ETIMEDOUT', address: Address.tryParse(address)?.host };
+      const problem = findSystemProblem('connect-member', timedOut) ?? PROBLEMS.CONNECT_TIMEOUT;
+      const text = `Cannot connect to ${address}: ${explain(problem)}`;
       const error = timeout.aborted ? MicroclusterClientError.local('TIMEOUT', text) : cause;
       logger.warn({ event: 'join-address-unreachable', address, error });
       return { kind: 'failed', error: toError(error) };
