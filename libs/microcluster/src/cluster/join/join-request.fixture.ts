@@ -61,6 +61,7 @@ export function join(joinAddresses: readonly string[], readyMs = TIMEOUT_MS): Pr
       routes: {},
     },
     logger: silentLogger,
+    daemon: new AbortController(),
   };
   const fingerprint = fingerprintOf(cluster.certificate);
   const token = { name: 'c3', secret: 'ab'.repeat(32), fingerprint, joinAddresses };

@@ -5,6 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { sleep } from '@microcluster/dqlite/internal/timers';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import type { Release } from '../../database/migrations/apply/check-versions.js';
@@ -23,6 +24,7 @@ import { zeroTime } from '../../protocol/time.js';
 import { routeTo } from '../../settings/network-routes.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import type { Daemon } from '../member/daemon.js';
 import { explainRejectedHostName } from './host-names.js';
 import type { Initialization } from './initialize.js';
 import { clientOf, withdraw, type WithdrawalAddressee, type WithdrawalDeps } from './withdraw.js';
@@ -37,6 +39,7 @@ const WITHDRAWAL_TIMEOUT_MS = 60_000;
 export interface JoinerDeps extends WithdrawalDeps {
   readonly identity: Pick<MemberIdentity, 'address' | 'clientIdentity' | 'server'>;
   readonly upgrades: Release;
+  readonly daemon: Pick<Daemon, 'signal'>;
 }
 
 /** The outcome of the request to one address. */
@@ -53,6 +56,7 @@ type Outcome =
 export class JoinRequest {
   private readonly addressees = new Map<string, WithdrawalAddressee>();
   private response: TokenResponse | undefined;
+  private settled: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly deps: JoinerDeps,
@@ -66,20 +70,33 @@ export class JoinRequest {
     return this.response;
   }
 
-  /** Resolves when the cluster has admitted this member. @throws MicroclusterError with the last attempt's error */
+  /**
+   * Resolves when the cluster has admitted this member.
+   *
+   * @param signal ends the wait and the retries, but not a request that has been sent
+   * @throws MicroclusterError with the last attempt's error; the reason of `signal`
+   */
   async send(signal: AbortSignal): Promise<void> {
+    const admitted = this.recordAdmission(signal);
+    this.settled = Promise.allSettled([admitted]);
+    if (!(await untilAbort(admitted, signal))) signal.throwIfAborted();
+  }
+
+  /** Withdraws the request if any member may have processed it. */
+  async withdraw(): Promise<void> {
+    // Wait for the response. The leader completes an admission without its caller, and rejects a withdrawal until then.
+    await this.settled;
+    const addressees = [...this.addressees.values()];
+    if (addressees.length === 0) return;
+    await withdraw(this.deps, addressees, this.request.name, timeLimit(WITHDRAWAL_TIMEOUT_MS));
+  }
+
+  private async recordAdmission(signal: AbortSignal): Promise<void> {
     const admission = await this.requestAdmission(signal);
     for (const { address } of [admission.trusted_member, ...admission.cluster_members]) {
       this.recordContacted(address, admission.cluster_cert);
     }
     this.response = admission;
-  }
-
-  /** Withdraws the request if any member may have processed it. */
-  async withdraw(): Promise<void> {
-    const addressees = [...this.addressees.values()];
-    if (addressees.length === 0) return;
-    await withdraw(this.deps, addressees, this.request.name, timeLimit(WITHDRAWAL_TIMEOUT_MS));
   }
 
   /**
@@ -118,7 +135,7 @@ export class JoinRequest {
 
   private async requestAt(address: string, signal: AbortSignal): Promise<Outcome> {
     const { deps, token, request } = this;
-    const { identity, upgrades, args, logger } = deps;
+    const { identity, upgrades, args, logger, daemon } = deps;
     let certificate: string;
     const timeout = anySignal(signal, timeLimit(FETCH_TIMEOUT_MS));
     try {
@@ -134,6 +151,7 @@ export class JoinRequest {
     }
     requireFingerprint(token, certificate);
     await this.recordInJournal(certificate);
+    signal.throwIfAborted();
     const client = clientOf({ address, certificate }, deps);
     try {
       const response = await client.addMember(
@@ -155,7 +173,7 @@ export class JoinRequest {
             optional_extensions: [...upgrades.compatibility.optionalExtensions],
           },
         },
-        { signal },
+        { signal: daemon.signal },
       );
       return { kind: 'admitted', response };
     } catch (error) {
