@@ -131,6 +131,10 @@ it("shows a join's progress and failure after a reload, and retries it", async (
   await expect(page.getByRole('status')).toShow('hook postJoin');
   await machine.unset('hold');
   await expect(page.getByRole('alert')).toShow('The disk <b>sdb</b> is missing');
+  await expect(page.getByRole('button', { name: 'Join cluster' })).toBeVisible();
+  expect(await field(page, 'Name of this machine').inputValue()).toBe('c2');
+  await click(page, 'Create a cluster');
+  await expect(page.getByRole('alert')).not.toBeVisible();
   await machine.unset('fail');
   await machine.set('hold');
   await join();

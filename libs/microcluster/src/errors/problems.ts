@@ -23,6 +23,11 @@ export interface Problem {
   readonly hint: string;
   /** The operation and the Node error codes that identify the problem, if the operating system reports it. */
   readonly system?: readonly [SystemOperation, ...string[]];
+  /**
+   * What the setup page shows if a bootstrap or join fails with this problem. Its reader has a browser, but no shell.
+   * `{cause}` is the message of the failed request, without its hint. A listener has `{address}` and `{port}`.
+   */
+  readonly browser?: string;
 }
 
 /** A problem that callers see as `error.reason` and in the `X-Microcluster-Reason` header. */
@@ -34,11 +39,6 @@ export interface Reason extends Problem {
    * pattern identifies the problem in responses from Go daemons, which send no reason for it.
    */
   readonly fixedMessage?: RegExp;
-  /**
-   * What the setup page shows if a join fails for this reason. Its reader has a browser, but no shell. `{cause}` is the
-   * message of the failed request, without its hint.
-   */
-  readonly browser?: string;
   /** Set if the reason describes the responding daemon. A member does not forward it from a peer to its own caller. */
   readonly isLocal?: true;
 }
@@ -126,6 +126,7 @@ export const REASONS = {
     refines: 'FAILED',
     description: 'The clock of the joining machine or of the cluster is wrong',
     hint: 'check the clocks of both machines',
+    browser: '{cause}. Correct the date and time of the machine that is wrong, and try again',
   },
   /**
    * A request was sent, but its response did not arrive. Unless the write is idempotent, check whether it took effect
@@ -419,11 +420,21 @@ export const PROBLEMS = {
     system: ['listen', 'EADDRNOTAVAIL'],
     description: 'no network interface of this machine has this address',
     hint: 'if the address of the machine has changed, set the new one with --address, MICROCLUSTER_ADDRESS or the option address. Behind NAT, also set --listen-address. If the machine is a clone, start it with an empty state directory',
+    browser:
+      'This machine does not have the IP {address}. Check its network settings, reload the page, and try again',
+  },
+  PORT_IN_USE: {
+    system: ['listen', 'EADDRINUSE'],
+    description: 'another program uses this port',
+    hint: 'stop that program, or choose another port',
+    browser:
+      'Another program on this machine uses the port {port}. Stop that program and try again, or ask your vendor how to change the port',
   },
   PORT_PRIVILEGED: {
     system: ['listen', 'EACCES'],
     description: 'a port below 1024 needs the capability CAP_NET_BIND_SERVICE',
     hint: 'grant it, or choose a higher port',
+    browser: 'The daemon may not use the port {port}. Ask your vendor how to change the port',
   },
 
   // Connecting to a management server

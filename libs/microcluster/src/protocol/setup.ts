@@ -44,6 +44,14 @@ export const setupStatusSchema = z.object({
   activity: z.string().nullable(),
   /** Why the last operation failed. */
   failure: z.string().nullable(),
+  /** The operation that is running or has failed, with the values that its form had. */
+  attempt: z
+    .object({
+      operation: z.enum(['bootstrap', 'join', 'rebuild']),
+      name: z.string(),
+      address: z.string(),
+    })
+    .optional(),
   /** Absent unless this machine can install an update file. */
   update: z
     .object({

@@ -2,13 +2,15 @@
 import type { SetupStatus } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { ApiError, messageOf } from '../../api/client.js';
+import { useEffect } from 'preact/hooks';
+import { ApiError, fieldError, messageOf } from '../../api/client.js';
 import { installUpdate, runSetup } from '../../api/setup.js';
 import { Button } from '../../components/button.js';
 import { Choice, Field, FieldErrorContext, TextInput, withValues } from '../../components/field.js';
 import { NewPasswordFields, newPasswordIn } from '../../components/new-password.js';
 import { Notice } from '../../components/notice.js';
 import { href } from '../../shell/router.js';
+import { nameAdvice } from '../members/name-advice.js';
 import { FailureNotice } from '../updates/failure-notice.js';
 import { transfer, UploadForm } from '../updates/upload-form.js';
 
@@ -40,8 +42,12 @@ interface FormProps {
 }
 
 export function SetupForm(props: FormProps): JSX.Element {
-  const { stage, update } = props.status;
-  const choice = useSignal<keyof typeof WITH_UPDATE>('bootstrap');
+  const { stage, update, attempt } = props.status;
+  const choice = useSignal<keyof typeof WITH_UPDATE>(attempt?.operation ?? 'bootstrap');
+  // Follow an operation that another tab has started.
+  useEffect(() => {
+    if (attempt !== undefined) choice.value = attempt.operation;
+  }, [attempt?.operation, stage]);
   const operation = stage === 'administrator' ? stage : choice.value;
   return (
     <div class="stack padded" hidden={props.isHidden}>
@@ -73,6 +79,10 @@ export function SetupForm(props: FormProps): JSX.Element {
 function ClusterForm(props: FormProps & { readonly operation: keyof typeof BUTTONS }): JSX.Element {
   const { status, operation } = props;
   const error = useSignal<unknown>(undefined);
+  // Show an error only on the form of its operation.
+  useEffect(() => void (error.value = undefined), [operation]);
+  const isAttempted = operation === 'administrator' || operation === status.attempt?.operation;
+  const reported = (isAttempted && status.failure) || undefined;
   const submit = async (values: FormData): Promise<void> => {
     const value = (name: string): string => String(values.get(name)).trim();
     error.value = undefined;
@@ -88,15 +98,17 @@ function ClusterForm(props: FormProps & { readonly operation: keyof typeof BUTTO
       if (operation === 'rebuild') await runSetup('bootstrap', { ...fields, rebuild: true });
       else await runSetup(operation, fields);
     } catch (failure) {
+      const rejection = failure instanceof ApiError ? failure : undefined;
+      if (rejection?.field === 'name') error.value = fieldError('name', nameAdvice(value('name')));
       // After a conflict, the status shows what the other tab has started.
-      if (!(failure instanceof ApiError) || failure.status !== 409) error.value = failure;
+      else if (rejection?.status !== 409) error.value = failure;
     }
   };
   const inField =
     error.value instanceof ApiError && error.value.field !== undefined ? error.value : undefined;
   // The operation continues without its request, so the machine knows the outcome of one that got no response.
   const isLost = error.value instanceof ApiError && error.value.status === 0;
-  const failure = isLost ? (status.failure ?? LOST) : (error.value ?? status.failure ?? undefined);
+  const failure = isLost ? (reported ?? LOST) : (error.value ?? reported);
   return (
     <form class="stack" method="post" onSubmit={withValues(submit)}>
       <FieldErrorContext.Provider value={props.isHidden ? undefined : inField}>
@@ -137,25 +149,31 @@ function MemberFields(props: {
   readonly status: SetupStatus;
   readonly nameHint: string | undefined;
 }): JSX.Element {
-  const { name, addresses } = props.status;
-  const address = useSignal(
-    addresses.find((it) => it.startsWith(`${location.hostname}:`)) ?? addresses[0],
-  );
+  const { name, addresses, attempt } = props.status;
+  const chosen = useSignal<string | undefined>(undefined);
+  const address =
+    addresses.find((it) => it === (chosen.value ?? attempt?.address)) ??
+    addresses.find((it) => it.startsWith(`${location.hostname}:`)) ??
+    addresses[0];
   return (
     <>
       <Field label="Name of this machine" name="name" hint={props.nameHint}>
-        <TextInput name="name" required defaultValue={name} spellcheck={false} />
+        <TextInput name="name" required defaultValue={attempt?.name ?? name} spellcheck={false} />
       </Field>
       <Field
         label="Address"
         name="address"
-        hint="The other machines connect to it. If it comes from DHCP, reserve it there."
+        hint={
+          address === undefined
+            ? 'This machine has no address that the other machines can reach. Connect it to their network.'
+            : 'The other machines connect to it. If it comes from DHCP, reserve it there.'
+        }
       >
         <select
           name="address"
           required
-          value={address.value}
-          onChange={(event) => (address.value = event.currentTarget.value)}
+          value={address}
+          onChange={(event) => (chosen.value = event.currentTarget.value)}
         >
           {addresses.map((offered) => (
             <option key={offered}>{offered}</option>

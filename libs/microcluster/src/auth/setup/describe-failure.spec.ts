@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { expect, it } from 'vitest';
 import { requireDistinctName, requireTokenName } from '../../cluster/join/admit.js';
@@ -13,6 +15,12 @@ import { failedWith } from '../../errors/failed-with.js';
 import { explain } from '../../errors/hints.js';
 import { noLeader } from '../../errors/no-leader.js';
 import { PROBLEMS } from '../../errors/problems.js';
+import {
+  listenFailed,
+  requireNotAccepting,
+  tryListening,
+} from '../../http/listeners/listen-address.js';
+import { Address } from '../../protocol/address.js';
 import { describeExtensionsMismatch } from '../../protocol/extensions.js';
 import { describeFailure } from './describe-failure.js';
 
@@ -93,6 +101,17 @@ it('names an address that is unreachable', async () => {
   expect(await join([address]).catch(describeFailure)).toContain(
     `${address}: nothing listens there. Check that the members are on`,
   );
+});
+
+it('says what to do about a port that is in use', async () => {
+  const address = Address.parse(await freeAddress());
+  const where = { host: address.host, port: address.port };
+  await using other = createServer((socket) => socket.destroy()).listen(where);
+  await once(other, 'listening');
+  const advice = `uses the port ${address.port}. Stop that program`;
+
+  expect(await requireNotAccepting(address).catch(describeFailure)).toContain(advice);
+  expect(describeFailure(await tryListening(where).catch(listenFailed))).toContain(advice);
 });
 
 it('names no command for any problem of the catalog', () => {

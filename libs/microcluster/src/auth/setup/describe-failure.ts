@@ -1,6 +1,6 @@
 /** Rewords the failure of a bootstrap or join for a customer who has only a browser. */
 import { errorMessage } from '../../errors/causes.js';
-import { explainCommandError, findReason } from '../../errors/hints.js';
+import { explainCommandError, findReason, findSystemProblem } from '../../errors/hints.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import { fillTemplate } from '../../errors/template.js';
 
@@ -14,7 +14,11 @@ const INTERNAL =
  * internals.
  */
 export function describeFailure(error: unknown): string {
-  if (isMicroclusterError(error)) {
+  if (isMicroclusterError(error, 'LISTENER_ALREADY_RUNNING', 'LISTEN_FAILED')) {
+    const wording = findSystemProblem('listen', error.cause)?.browser;
+    const { address, port } = Object(error.cause);
+    if (wording !== undefined) return fillTemplate(wording, { address, port });
+  } else if (isMicroclusterError(error)) {
     const wording = findReason(error.reason ?? '')?.browser;
     const [cause] = errorMessage(error.cause ?? error).split('; ');
     if (wording !== undefined) return fillTemplate(wording, { cause });

@@ -72,6 +72,7 @@ export class Setup {
   notice: string | undefined;
   private operation: Operation | undefined;
   private failure: string | undefined;
+  private attempt: SetupStatus['attempt'];
   /** Whether the setup is known to be over, until the member is reset. */
   private isFinished = false;
 
@@ -96,6 +97,7 @@ export class Setup {
     if (lifecycle.name !== 'ready' || this.isFinished) return false;
     if (await this.lacksAdministrator()) return true;
     this.failure = undefined;
+    this.attempt = undefined;
     await code.discard();
     await MARK.remove(state.path);
     this.isFinished = true;
@@ -110,6 +112,7 @@ export class Setup {
       addresses: offeredAddresses(this.deps.args),
       activity: this.activity() ?? null,
       failure: this.failure ?? null,
+      ...(this.attempt && { attempt: this.attempt }),
     };
   }
 
@@ -215,16 +218,22 @@ export class Setup {
 
   private initialize(operation: Operation, control: Control): Promise<void> {
     const { membership, state, lifecycle } = this.deps;
+    const { name, address, bootstrap, rebuild } = control;
+    this.attempt = {
+      operation: rebuild ? 'rebuild' : bootstrap ? 'bootstrap' : 'join',
+      name,
+      address,
+    };
     const beforeStep = async (step: Failpoint): Promise<void> => {
       operation.activity = ACTIVITIES[step] ?? operation.activity;
       // The journal exists by now, so the mark survives only if this very bootstrap completes.
       if (step === 'bootstrap:prepared') await MARK.write(state.path, '');
       if (step.endsWith(':prepared'))
-        await rememberInterface(state.path, control.address, { isChosen: true });
+        await rememberInterface(state.path, address, { isChosen: true });
     };
     const action = auditActionOf(control);
     const { signal } = operation.canceled;
-    return this.audited(operation, { action, target: control.name }, async () => {
+    return this.audited(operation, { action, target: name }, async () => {
       try {
         await membership.initialize(control, signal, {
           beforeStep,

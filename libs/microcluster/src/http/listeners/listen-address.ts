@@ -29,10 +29,16 @@ export async function requireNotAccepting(address: Address): Promise<void> {
   });
   if (address.port !== 0 && (await isAccepting({ host: address.host, port: address.port }))) {
     const network = address.hostname === '0.0.0.0' ? 'tcp4' : 'tcp';
-    throw new MicroclusterError('LISTENER_ALREADY_RUNNING', {
-      network,
-      address: address.toString(),
+    // The same cause as that of a failed bind, which selects the advice.
+    const cause = Object.assign(new Error('address already in use'), {
+      code: 'EADDRINUSE',
+      port: address.port,
     });
+    throw new MicroclusterError(
+      'LISTENER_ALREADY_RUNNING',
+      { network, address: address.toString() },
+      { cause },
+    );
   }
 }
 
