@@ -315,6 +315,7 @@ export const recordings: readonly Recording[] = [
       '409 Conflict',
       'CONFLICT',
       'A token for "c2" exists already, revoke it first: UNIQUE constraint failed: core_token_records.name',
+      'TOKEN_EXISTS',
     ],
   ),
   succeeds(

@@ -261,7 +261,7 @@ export const REASONS = {
     refines: 'FAILED',
     description:
       'The join token belongs to another cluster, or the cluster certificate was rotated',
-    hint: 'create a new token with "tokens add"',
+    hint: 'get the current token with "tokens list", or create one with "tokens add"',
     fixedMessage: /^Cluster certificate token does not match/,
     browser: `The token belongs to another cluster, or the cluster's key has changed since. ${NEW_TOKEN}`,
   },
@@ -294,6 +294,13 @@ export const REASONS = {
     hint: 'check the network, and that the members are running',
     browser:
       '{cause}. Check that the members are on, and that no firewall is in between. If their IPs have changed, get a new token with “Add member”',
+  },
+  /** @message A token for "..." exists already, revoke it first: ... */
+  TOKEN_EXISTS: {
+    refines: 'CONFLICT',
+    description: 'An unused join token has this name',
+    hint: 'show it with "microctl tokens list", or delete it with "microctl tokens revoke" and try again',
+    fixedMessage: /^A token for ".*" exists already/,
   },
 } as const satisfies Record<string, Reason>;
 

@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { Plus } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { request } from '../../api/client.js';
+import { ApiError, fieldError, path, request } from '../../api/client.js';
 import { useOverview } from '../../api/overview.js';
 import { useResource } from '../../api/resource.js';
 import { HAS_SETUP } from '../../branding.js';
@@ -17,10 +17,14 @@ import { Notice } from '../../components/notice.js';
 import { QrCode } from '../../components/qr-code.js';
 import { count, microctl } from '../../format.js';
 import { freeName, isSameName } from './free-name.js';
+import { nameAdvice } from './name-advice.js';
 import { RemoveMemberDialog } from './remove-member.js';
 
+const TOKENS = 'core/control/tokens';
 const LIFETIMES_IN_HOURS = [1, 3, 24];
 const NANOSECONDS_PER_HOUR = 3_600e9;
+const CHANGE_UNFINISHED =
+  'The cluster has not finished adding or removing a member. Check the Overview, and try again';
 
 export function AddMemberButton(): JSX.Element {
   return (
@@ -36,27 +40,31 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
   const trimmed = name.value.trim();
   const members = useOverview().data?.members;
   const holder = members?.find((member) => isSameName(member.name, trimmed));
+  const tokens = (useResource<{ name: string }[] | null>(TOKENS).data ?? []).map((it) => it.name);
   return (
     <ActionDialog
       title="Add a member"
       confirm="Create token"
       disabled={members === undefined || holder !== undefined}
       command={microctl('tokens', 'add', trimmed || 'NAME', '--expire-after', `${hours.value}h`)}
-      run={async () => {
-        const body = { name: trimmed, expire_after: hours.value * NANOSECONDS_PER_HOUR };
-        const token = await request<string>('POST', 'core/control/tokens', { body });
-        return <JoinDialog name={trimmed} token={token} />;
-      }}
+      fieldNames={['name']}
+      run={async () => (
+        <JoinDialog name={trimmed} token={await createToken(trimmed, hours.value)} />
+      )}
     >
       <p>A new machine joins with a single-use token.</p>
       <Field
         label="Name"
+        name="name"
         hint="The name of the new member, usually its host name. Each member needs its own."
       >
         <TextInput required value={name.value} entered={name} />
       </Field>
       {holder !== undefined && (
-        <NameTaken holder={holder} onChoose={(free) => (name.value = free)} />
+        <NameTaken holder={holder} tokens={tokens} onChoose={(free) => (name.value = free)} />
+      )}
+      {holder === undefined && tokens.includes(trimmed) && (
+        <Notice>{trimmed} has an unused token. The new token replaces it.</Notice>
       )}
       <Field label="Expires after">
         <select
@@ -74,18 +82,33 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
   );
 }
 
+/** Replaces an unused token of the same name, which the endpoint rejects as Go Microcluster does. */
+async function createToken(name: string, hours: number): Promise<string> {
+  const body = { name, expire_after: hours * NANOSECONDS_PER_HOUR };
+  const issue = (): Promise<string> => request<string>('POST', TOKENS, { body });
+  try {
+    return await issue();
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.field === 'name') throw fieldError('name', nameAdvice(name));
+    if (error.reason === 'MEMBERSHIP_INCONSISTENT')
+      throw new Error(CHANGE_UNFINISHED, { cause: error });
+    if (error.reason !== 'TOKEN_EXISTS') throw error;
+    await request('DELETE', path`core/control/tokens/${name}`);
+    return issue();
+  }
+}
+
 /** Machines from one disk image have the same host name, and a replacement often gets the name of a dead machine. */
 function NameTaken(props: {
   readonly holder: OverviewMember;
+  /** The names that have a token. */
+  readonly tokens: readonly string[];
   readonly onChoose: (name: string) => void;
 }): JSX.Element {
   const { name, status } = props.holder;
   const members = useOverview().data?.members ?? [];
-  const tokens = useResource<{ name: string }[] | null>('core/control/tokens').data ?? [];
-  const free = freeName(
-    name,
-    [...members, ...tokens].map((it) => it.name),
-  );
+  const free = freeName(name, [...members.map((it) => it.name), ...props.tokens]);
   const isOffline = status === 'offline';
   return (
     <Notice tone="critical">

@@ -10,6 +10,7 @@ import { encodeTokenOf } from '../../cluster/join/encode-token.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { ConsistencyCheck } from '../../cluster/records/consistency-check.js';
+import { checkField } from '../../errors/field-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CLUSTER_LISTENERS } from '../../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
@@ -48,7 +49,7 @@ export class TokensEndpoints {
   })
   async issue({ body, actor, signal, audit }: CoreRequest): Promise<string> {
     const request = parseValue(tokenRequestSchema, body, 'TokenRequest');
-    const name = parseName('Token', request.name);
+    const name = checkField('name', () => parseName('Token', request.name));
     audit({ target: name });
     if (this.runtime.opened.name !== 'dqlite') {
       throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});

@@ -28,7 +28,7 @@ export function localRowMissing(name: string): MicroclusterError {
 /** 409: a token with this name exists. */
 export function tokenExists(name: string): MicroclusterError {
   const reason = `A token for "${name}" exists already, revoke it first: UNIQUE constraint failed: core_token_records.name`;
-  return new MicroclusterError('CONFLICT', { reason });
+  return specificError('TOKEN_EXISTS', reason);
 }
 
 /** 403: the token has expired. */
