@@ -365,6 +365,7 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/1.0/sessions/current',             internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('DELETE', '/core/1.0/sessions/current',             internal, true,  false, { reached: { closed: noSession, open: noSession } }),
   row('POST',   '/core/1.0/sessions/current/hand-overs',  internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('POST',   '/core/1.0/sessions/current/token',       internal, true,  false, { reached: { closed: noSession, open: noSession } }),
   row('DELETE', '/core/1.0/sessions/{id}',                internal, true,  false, {
     sent: '/core/1.0/sessions/none',
     reached: { closed: noSession, open: noSession },
@@ -397,6 +398,7 @@ export const catalog: readonly Row[] = [
 
   // Our additions: the setup link and the virtual address. Only the management server has the setup's other routes.
   row('GET',    '/core/control/setup-link',               local,    true,  false, { reached: { closed: ok, open: ok } }),
+  row('POST',   '/core/internal/setup-link',              internal, false, false, { reached: { open: ok } }),
   row('GET',    '/core/1.0/virtual-address',              internal, false, false, { reached: { open: ok } }),
   row('PUT',    '/core/1.0/virtual-address',              internal, false, false, { body: '{}', reached: { open: invalid } }),
   row('DELETE', '/core/1.0/virtual-address',              internal, false, false, { reached: { open: ok } }),

@@ -21,6 +21,7 @@ export const EXPECTED_SCOPES: Readonly<Record<string, readonly string[]>> = {
     'GET /core/1.0/sessions/current',
     'DELETE /core/1.0/sessions/current',
     'POST /core/1.0/sessions/current/hand-overs',
+    'POST /core/1.0/sessions/current/token',
     'PUT /core/1.0/sessions/current/password',
     'POST /core/1.0/tickets',
     'GET /core/control/commands',

@@ -15,7 +15,7 @@ const RESTART_MS = 5 * 60_000;
 
 export const setupCode = stored('setup-code', 'sessionStorage');
 
-/** The setup link that a reset in this tab has returned. */
+/** The setup link that a reset or a removal in this tab has returned. */
 export const resetLink = stored('reset-link', 'sessionStorage');
 
 /** Why the machine has rejected the last code. */

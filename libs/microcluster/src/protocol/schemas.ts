@@ -64,6 +64,8 @@ export type SkippedStep = z.output<typeof skippedStepSchema>;
 /** Response of `DELETE /core/1.0/cluster/{name}`. It lists the skipped steps, and is empty from a Go member. */
 export const removalReplySchema = goObject({
   skipped: z.array(skippedStepSchema).optional(),
+  /** The link to the machine's setup page, if the caller has asked for it with `setup_link=1`. */
+  setup_link: z.string().optional(),
 });
 export type RemovalReply = z.output<typeof removalReplySchema>;
 

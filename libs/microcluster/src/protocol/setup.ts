@@ -6,6 +6,7 @@ import { userRequestSchema } from './users.js';
 
 export const SETUP_PATH = '/core/1.0/setup';
 export const SETUP_LINK_PATH = '/core/control/setup-link';
+export const NEXT_SETUP_LINK_PATH = '/core/internal/setup-link';
 
 /** Takes an update file as its body, so the setup code is percent-encoded in {@link SETUP_CODE_HEADER}. */
 export const SETUP_UPDATE_PATH = `${SETUP_PATH}/update`;

@@ -53,6 +53,12 @@ export class SessionTransfers {
     });
   }
 
+  /** Signs a valid session of another member again, as {@link redeem} does, so that it survives that member's removal. */
+  takeOver(session: SessionGrant): Promise<SignedSession> {
+    const { sessions, store } = this.deps;
+    return sessions.issue(session, store.sessions.get(session.id)?.redeemed);
+  }
+
   /**
    * Signs the session again, with the same ID and expiry. One revocation therefore ends it on all members, and
    * removing the failed member does not.

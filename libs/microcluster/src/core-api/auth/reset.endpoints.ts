@@ -2,16 +2,14 @@
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { Injectable } from '@nestjs/common';
-import { SetupCode } from '../../auth/setup/setup-code.js';
-import { Setup } from '../../auth/setup/setup.js';
+import { NextSetupLinks } from '../../auth/setup/next-setup-links.js';
 import { PasswordChecks } from '../../auth/users/password-checks.js';
 import { OnlyMemberReset } from '../../cluster/removal/only-member-reset.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
-import { ManagementServer } from '../../http/servers/management-server.js';
 import { parseForm } from '../../protocol/parse-body.js';
 import { RESET_PATH, resetReplySchema, resetRequestSchema } from '../../protocol/reset.js';
-import type { SetupLink } from '../../protocol/setup.js';
+import { NEXT_SETUP_LINK_PATH, setupLinkSchema, type SetupLink } from '../../protocol/setup.js';
 
 /** How long the wipe waits until the response has been sent, in milliseconds. */
 const RESPONSE_TIMEOUT_MS = 5_000;
@@ -21,10 +19,19 @@ export class ResetEndpoints {
   constructor(
     private readonly reset: OnlyMemberReset,
     private readonly passwords: PasswordChecks,
-    private readonly setup: Setup,
-    private readonly code: SetupCode,
-    private readonly server: ManagementServer,
+    private readonly links: NextSetupLinks,
   ) {}
+
+  @CoreRoute('POST', NEXT_SETUP_LINK_PATH, {
+    audit: false,
+    doc: {
+      summary: "Get the setup link that works after this member's removal",
+      reply: setupLinkSchema,
+    },
+  })
+  async nextLink(): Promise<SetupLink> {
+    return { link: await this.links.own() };
+  }
 
   @CoreRoute('POST', RESET_PATH, {
     scope: 'members',
@@ -40,7 +47,8 @@ export class ResetEndpoints {
     request.audit({ target: name, ...(force && { detail: 'forced' }) });
     const isLocal = request.actor.kind === 'local';
     if (!isLocal) await this.requireAdministrator(request, password);
-    const link = await this.nextLink();
+    // Get the link first, so that an unusable code changes nothing.
+    const link = await this.links.own();
     await new Promise<void>((respond, reject) => {
       // A browser gets its response before the wipe. A crash would otherwise leave it without the code.
       const beforeWipe = async (): Promise<void> => {
@@ -66,14 +74,5 @@ export class ResetEndpoints {
       throw new MicroclusterError('FORBIDDEN', { reason });
     }
     await this.passwords.confirm(actor, { field: 'password', password }, request);
-  }
-
-  /** A member does not accept the code, so it can exist before the reset. An unusable code then changes nothing. */
-  private async nextLink(): Promise<SetupLink['link']> {
-    const { url, fingerprint = null } = this.server;
-    if (url === undefined || !this.setup.isEnabled) return null;
-    // This call deletes the previous code if no earlier one has, so that no later one deletes the new code.
-    await this.setup.isOpen();
-    return { url: await this.code.link(url), fingerprint };
   }
 }

@@ -2,7 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { checkField } from '../../errors/field-error.js';
-import { isMicroclusterError } from '../../errors/microcluster-error.js';
+import { badRequest, isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/access/actor.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
 import { auditable, bearerToken, pastedCode, PREFIXES } from '../../auth/credentials/formats.js';
@@ -111,6 +111,22 @@ export class SessionsEndpoints {
   async issueHandOvers(request: CoreRequest): Promise<HandOver[]> {
     const session = this.sessionOf(request);
     return session === undefined ? [] : this.sessionTransfers.issue(session, request.signal);
+  }
+
+  @CoreRoute('POST', `${SESSIONS_PATH}/current/token`, {
+    scope: AUTHENTICATED,
+    audit: false,
+    allowedBeforeInit: true,
+    doc: {
+      summary: "Issue a token for the caller's session that this member has signed",
+      reply: loginSchema,
+    },
+  })
+  async takeOver(request: CoreRequest): Promise<Login> {
+    const session = this.sessionOf(request);
+    if (session === undefined) throw badRequest('Only a session can move to this member');
+    const { token, claims } = await this.sessionTransfers.takeOver(session);
+    return { token, session: this.describe(request.actor, claims.member) };
   }
 
   @CoreRoute('GET', SESSIONS_PATH, {

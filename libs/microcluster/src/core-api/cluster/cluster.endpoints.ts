@@ -2,6 +2,7 @@
 import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
+import { NextSetupLinks } from '../../auth/setup/next-setup-links.js';
 import { Membership } from '../../cluster/join/membership.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberList } from '../../cluster/records/member-list.js';
@@ -39,6 +40,7 @@ export class ClusterEndpoints {
     private readonly removal: Removal,
     private readonly reset: MemberReset,
     private readonly trust: TrustStore,
+    private readonly setupLinks: NextSetupLinks,
   ) {}
 
   @CoreRoute('GET', '/core/1.0/cluster', {
@@ -94,17 +96,22 @@ export class ClusterEndpoints {
         withdrawn:
           '`1` means that the member is rolling back its own join, so its token can be reused.',
         ...TIMEOUT_QUERY,
+        setup_link:
+          "`1` returns the link to the machine's setup page to a caller with the preset `admin`.",
         prepared:
           '`1` from a member means that it has run the `preRemove` hook while it was the leader.',
       },
       reply: removalReplySchema,
     },
   })
-  async remove({ params, query, context, socket, signal, afterReply }: CoreRequest) {
+  async remove({ params, query, context, actor, socket, signal, afterReply }: CoreRequest) {
     // Keep the connection, because a member that requests its own removal loses trust before the response.
     afterReply(this.trust.connections.hold(socket));
     const address = query.get('address') ?? '';
     const name = params['name'] ?? '';
+    // Ask first, because the member and the cluster do not trust each other afterwards. The code controls the machine.
+    const wantsLink = query.get('setup_link') === '1' && actor.scopes.includes('admin');
+    const link = wantsLink ? await this.setupLinks.of(name, signal) : null;
     const skipped = await this.removal.remove({
       name,
       address: address === '' ? undefined : Address.parse(address).toString(),
@@ -115,8 +122,10 @@ export class ClusterEndpoints {
       signal,
       afterReply,
     });
-    if (skipped.length === 0) return {};
-    return encodeValue(removalReplySchema, { skipped: [...skipped] });
+    return encodeValue(removalReplySchema, {
+      ...(skipped.length > 0 && { skipped: [...skipped] }),
+      ...(link !== null && { setup_link: link.url }),
+    });
   }
 
   /** The name in the path is ignored: the member that receives the request resets itself (protocol.md, "Reset"). */

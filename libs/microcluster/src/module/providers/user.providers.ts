@@ -5,6 +5,7 @@ import { CredentialSync } from '../../auth/credentials/credential-sync.js';
 import { LoginAudit } from '../../auth/credentials/login-audit.js';
 import { SessionActors } from '../../auth/credentials/session-actors.js';
 import { Sessions } from '../../auth/credentials/sessions.js';
+import { NextSetupLinks } from '../../auth/setup/next-setup-links.js';
 import { SetupCode } from '../../auth/setup/setup-code.js';
 import { Setup } from '../../auth/setup/setup.js';
 import { LoginLimits } from '../../auth/users/login-limits.js';
@@ -18,12 +19,14 @@ import { RunningHooks } from '../../cluster/hooks/running-hooks.js';
 import { Membership } from '../../cluster/join/membership.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
+import { Peers } from '../../cluster/peers/peers.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { Authorizer } from '../../http/authorization/authorizer.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { StateDirectory } from '../../state/state-directory.js';
+import { TrustStore } from '../../state/trust/trust-store.js';
 import { provide } from './provide.js';
 
 export const USER_PROVIDERS: Provider[] = [
@@ -73,4 +76,11 @@ export const USER_PROVIDERS: Provider[] = [
     ({ server, ...deps }) =>
       new Setup({ ...deps, isEnabled: server.hasSetup && deps.args.formation === undefined }),
   ),
+  provide(NextSetupLinks, {
+    setup: Setup,
+    code: SetupCode,
+    server: ManagementServer,
+    trust: TrustStore,
+    peers: Peers,
+  }),
 ];
