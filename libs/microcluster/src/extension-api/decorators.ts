@@ -93,7 +93,7 @@ export interface CheckFinding {
   readonly summary?: string;
   /** Use `cluster` if every member would find the same problem. The doctor then shows it once. Default: `member`. */
   readonly scope?: 'member' | 'cluster';
-  /** The pages and dialogs that the console offers beside the problem. Default: `null`, for none. */
+  /** The pages and dialogs that the console offers beside the problem. Like `summary`, it must have no application data. */
   readonly console?: ConsoleRepair | null;
   /**
    * The members that cause this warning by being unreachable. While the doctor reports that none of them responds, it

@@ -116,6 +116,13 @@ describe('the dates of a chain', () => {
     await expect(check(chain, caFile)).rejects.toThrow(fault);
   });
 
+  it('accepts an expired cross-signed copy of a root CA that clients have', () => {
+    const pair = { certificate: leaf + ca + issue('Root', 'Top', -20), key };
+
+    expect(() => requireValidIssuers('web', pair, new Date(), () => [])).toThrow('"Root" expired');
+    expect(() => requireValidIssuers('web', pair, new Date(), () => [root])).not.toThrow();
+  });
+
   it('ignores an expired certificate that the chain does not need', async () => {
     const unused = expired + issue('Other', 'Other', -20);
     await expect(check([leaf, ca, oldRoot])).resolves.toBeUndefined();

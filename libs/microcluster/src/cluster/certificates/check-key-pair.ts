@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { alternativeNamesOf } from '@microcluster/dqlite/internal/dialing';
+import { systemCas } from '../../client/system-cas.js';
 import { badRequest } from '../../errors/microcluster-error.js';
 import { certificateBlocks, labelsIn } from '../../protocol/pem.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
@@ -75,16 +76,27 @@ export async function checkNewKeyPair(
 
 /**
  * Checks the dates of the issuers that a server would send. Members verify only the first, but other clients verify
- * all. The root CA of an intermediate one is exempt, because clients use their own copy.
+ * all. The root CA of an intermediate one is exempt, because clients use their own copy. So is a cross-signed copy of
+ * one of `rootCas`, with its issuers.
  *
  * @throws MicroclusterError `BAD_REQUEST`, with the name of the certificate
  */
-export function requireValidIssuers(name: string, pair: KeyPair, now: Date): void {
+export function requireValidIssuers(
+  name: string,
+  pair: KeyPair,
+  now: Date,
+  rootCas: () => readonly string[] = systemCas,
+): void {
   const [leaf, ...others] = parseCertificates([pair.certificate, pair.ca ?? '']);
   const issuers = leaf === undefined ? [] : chainOf(leaf, others, now).slice(1);
   for (const [position, issuer] of issuers.entries()) {
+    if (isWithinValidity(issuer.toString(), now)) continue;
     const isRoot = issuer.subject === issuer.issuer;
-    if ((isRoot && position > 0) || isWithinValidity(issuer.toString(), now)) continue;
+    const subjects = issuers.slice(0, position + 1).map(({ subject }) => subject);
+    const isTrusted = parseCertificates(rootCas()).some(({ subject }) =>
+      subjects.includes(subject),
+    );
+    if (position > 0 && (isRoot || isTrusted)) return;
     const [from, to] = [new Date(issuer.validFrom), new Date(issuer.validTo)];
     const fault =
       now < from ? `is not valid until ${from.toISOString()}` : `expired on ${to.toISOString()}`;

@@ -120,7 +120,9 @@ function validity(facts: Facts, { certificate, names, holders }: SharedCertifica
     const repair = `Correct the clock of ${abbreviatedList(early.map((holder) => holder.name))}`;
     return [{ ...finding, problem, repair, console: null }];
   }
-  if (now + EXPIRY_WARNING_MS > to.getTime()) {
+  // An ACME client renews a public server's short-lived certificate when a third of its lifetime is left.
+  const lifetimeMs = certificate.public === true ? to.getTime() - from.getTime() : Infinity;
+  if (now + Math.min(EXPIRY_WARNING_MS, lifetimeMs / 4) > to.getTime()) {
     const days = Math.ceil((to.getTime() - now) / DAY_MS);
     const problem = `${what} expires in ${days} days, on ${dayOf(to)}`;
     return [{ ...finding, severity: 'warning', problem, ...rotation }];

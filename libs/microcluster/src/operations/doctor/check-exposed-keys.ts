@@ -115,7 +115,7 @@ function serverKeysOfFormerMembers(facts: Facts, keys: readonly Exposed[]): Find
       check: 'certificates',
       member: '',
       problem:
-        `${holders} may still have the private key of the certificate of ${serversNamed(servers)}, because the removal ` +
+        `${holders} may still have the private key of ${serversNamed(servers)}, because the removal ` +
         'could not confirm its deletion; anyone with a copy can impersonate the cluster to clients',
       repair: `${repair}. To return to the default certificate instead, run: ${resets.join('; then run: ')}`,
       console: offered,

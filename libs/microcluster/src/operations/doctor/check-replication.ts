@@ -42,10 +42,6 @@ export function checkCopies(facts: Facts): Finding[] {
         ? 'Take backups. For a second copy, upgrade the leader to this release'
         : 'Take a backup, and start or repair the other members',
       console: inConsole('open-backups'),
-      offline: nodes
-        .filter(({ role }) => role !== 'spare')
-        .map(({ address }) => nameAt(facts, address))
-        .filter((name) => name !== only),
     },
   ];
 }

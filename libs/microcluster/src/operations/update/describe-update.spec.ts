@@ -16,5 +16,5 @@ it("explains the outage of a waiting upgrade without the developer's reason", ()
   const { plan } = describeUpdate({ upload }, [{ name: 'c1', isVoter: true, report }], true);
 
   expect(plan?.effects?.availability).toMatch(/^There is an outage.*cannot run side by side/);
-  expect(JSON.stringify(plan)).not.toMatch(/expand|contract|migration/);
+  expect(JSON.stringify(plan)).not.toMatch(/expand|contract/);
 });

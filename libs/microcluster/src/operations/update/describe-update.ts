@@ -150,9 +150,9 @@ function effectsOf(
   const outage =
     reason === null
       ? 'The cluster has too few members to serve while one restarts, so there is a short outage'
-      : 'There is an outage, because this release and the installed one cannot run side by side. It lasts from the moment the last member stops until the database is converted';
+      : 'There is an outage, because this release and the installed one cannot run side by side. It lasts from the moment the last member stops until the database migration has finished';
   const contracts = hasContracts
-    ? '. The conversion of the database is then completed, and the previous release cannot start any more'
+    ? '. The database migration is then completed, and the previous release cannot start any more'
     : '';
   return {
     dry_run: summary,
@@ -165,7 +165,7 @@ function effectsOf(
     rollback:
       reason === null
         ? `The update can be rolled back until the last member has stayed up${contracts}`
-        : 'The update can be rolled back until the last member starts, or if the conversion of the database fails. Once it has succeeded, a rollback is impossible',
+        : 'The update can be rolled back until the last member starts, or if the database migration fails. Once it has succeeded, a rollback is impossible',
     backup: hasBackups
       ? 'The cluster takes a backup first, and installs nothing if that fails'
       : 'Automatic backups are off, so the cluster takes a backup first only if it has another destination',
