@@ -62,7 +62,7 @@ it('explains an invalid name and a port that is in use, and replaces an unused t
   await expect.soft(page.getByRole('dialog')).toShow('The new token replaces it');
   const token = await createToken(page, 'c2');
   await expect(first.daemon.control('tokens', 'add', 'c2')).rejects.toThrow(
-    /A token for "c2" exists already; .*tokens list/,
+    /A token for "c2" exists already/,
   );
 
   const setup = await profile.newPage();
@@ -83,7 +83,7 @@ it('explains an invalid name and a port that is in use, and replaces an unused t
     await once(other, 'listening');
     await join('c2', token);
     await expect(setup.getByRole('alert')).toShow(
-      `Another program on this machine uses the port ${port}`,
+      `Another program on this machine uses port ${port}`,
     );
   }
   await click(setup, 'Join cluster');

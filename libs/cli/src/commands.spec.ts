@@ -327,13 +327,6 @@ describe('tokens', () => {
     expect(requests[0]?.[2]).toEqual({ name: 'x', expire_after: 0, any_name: true });
   });
 
-  it('add explains that the name has a token, without the SQL error', async () => {
-    const rejection = { status: 409, error: 'UNIQUE constraint failed: core_token_records.name' };
-    const { code, err } = await microctl([rejection], ['tokens', 'add', 'c2']);
-    expect([code, err]).toEqual([1, expect.stringMatching(/"c2".*tokens list.*tokens revoke/)]);
-    expect(err).not.toContain('UNIQUE');
-  });
-
   it('add rejects a negative lifetime', async () => {
     const result = await microctl([], ['tokens', 'add', 'c2', '--expire-after=-5m']);
     expect(result).toMatchObject({ code: 1, out: '', requests: [] });

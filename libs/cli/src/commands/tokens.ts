@@ -1,6 +1,6 @@
 /** `microctl tokens`: creates, lists and revokes join tokens. */
 import { rawFields, tokenRecordSchema } from '@microcluster/nest/internal/protocol';
-import { explainCommandError, parseDuration, quoted } from '@microcluster/nest/operator-input';
+import { parseDuration, quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { parseResponse, request } from '../connection.js';
 import { describeError } from '../errors.js';
@@ -27,19 +27,8 @@ export async function addToken(
     expire_after: lifetime(expireAfter),
     ...(anyName === true && { any_name: true }),
   };
-  const response = await request(settings, 'POST', '/core/control/tokens', { body }).catch(
-    (error: unknown) => rejectDuplicate(name, error),
-  );
+  const response = await request(settings, 'POST', '/core/control/tokens', { body });
   settings.terminal.out(`${parseResponse(z.string(), 'the request for a token', response)}\n`);
-}
-
-/** Replaces the protocol's message for a name that has a token, because it is an SQL error. Rethrows other errors. */
-async function rejectDuplicate(name: string, error: unknown): Promise<never> {
-  const { isClientError } = await import('@microcluster/nest/client');
-  // Go members and earlier releases send only the status.
-  const isConflict = isClientError(error, 'REPLIED') && error.status === 409;
-  if (!isConflict || (error.reason ?? 'TOKEN_EXISTS') !== 'TOKEN_EXISTS') throw error;
-  throw new Error(explainCommandError(new Error(`A token for "${name}" exists already`), true));
 }
 
 /** Prints the tokens that are still valid. */

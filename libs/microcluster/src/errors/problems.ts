@@ -428,20 +428,21 @@ export const PROBLEMS = {
     description: 'no network interface of this machine has this address',
     hint: 'if the address of the machine has changed, set the new one with --address, MICROCLUSTER_ADDRESS or the option address. Behind NAT, also set --listen-address. If the machine is a clone, start it with an empty state directory',
     browser:
-      'This machine does not have the IP {address}. Check its network settings, reload the page, and try again',
+      'This machine does not have the IP address {address}. Check its network settings, reload the page, and try again',
   },
   PORT_IN_USE: {
     system: ['listen', 'EADDRINUSE'],
     description: 'another program uses this port',
     hint: 'stop that program, or choose another port',
     browser:
-      'Another program on this machine uses the port {port}. Stop that program and try again, or ask your vendor how to change the port',
+      'Another program on this machine uses port {port}. Stop that program and try again, or ask your vendor how to change the port',
   },
   PORT_PRIVILEGED: {
     system: ['listen', 'EACCES'],
     description: 'a port below 1024 needs the capability CAP_NET_BIND_SERVICE',
     hint: 'grant it, or choose a higher port',
-    browser: 'The daemon may not use the port {port}. Ask your vendor how to change the port',
+    browser:
+      'The daemon is not permitted to use port {port}. Ask your vendor how to change the port',
   },
 
   // Connecting to a management server

@@ -41,6 +41,7 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
   const members = useOverview().data?.members;
   const holder = members?.find((member) => isSameName(member.name, trimmed));
   const tokens = (useResource<{ name: string }[] | null>(TOKENS).data ?? []).map((it) => it.name);
+  const replaces = tokens.includes(trimmed);
   return (
     <ActionDialog
       title="Add a member"
@@ -49,7 +50,7 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
       command={microctl('tokens', 'add', trimmed || 'NAME', '--expire-after', `${hours.value}h`)}
       fieldNames={['name']}
       run={async () => (
-        <JoinDialog name={trimmed} token={await createToken(trimmed, hours.value)} />
+        <JoinDialog name={trimmed} token={await createToken(trimmed, hours.value, replaces)} />
       )}
     >
       <p>A new machine joins with a single-use token.</p>
@@ -63,7 +64,7 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
       {holder !== undefined && (
         <NameTaken holder={holder} tokens={tokens} onChoose={(free) => (name.value = free)} />
       )}
-      {holder === undefined && tokens.includes(trimmed) && (
+      {holder === undefined && replaces && (
         <Notice>{trimmed} has an unused token. The new token replaces it.</Notice>
       )}
       <Field label="Expires after">
@@ -82,8 +83,12 @@ export function AddMemberDialog(props: { readonly name?: string }): JSX.Element 
   );
 }
 
-/** Replaces an unused token of the same name, which the endpoint rejects as Go Microcluster does. */
-async function createToken(name: string, hours: number): Promise<string> {
+/**
+ * The endpoint rejects a name that has an unused token, as Go Microcluster does.
+ *
+ * @param replaces whether the dialog has said that it replaces that token
+ */
+async function createToken(name: string, hours: number, replaces: boolean): Promise<string> {
   const body = { name, expire_after: hours * NANOSECONDS_PER_HOUR };
   const issue = (): Promise<string> => request<string>('POST', TOKENS, { body });
   try {
@@ -94,6 +99,11 @@ async function createToken(name: string, hours: number): Promise<string> {
     if (error.reason === 'MEMBERSHIP_INCONSISTENT')
       throw new Error(CHANGE_UNFINISHED, { cause: error });
     if (error.reason !== 'TOKEN_EXISTS') throw error;
+    if (!replaces)
+      throw fieldError(
+        'name',
+        `${name} has just got a token. To replace it, select “Create token” again`,
+      );
     await request('DELETE', path`core/control/tokens/${name}`);
     return issue();
   }

@@ -108,7 +108,7 @@ it('says what to do about a port that is in use', async () => {
   const where = { host: address.host, port: address.port };
   await using other = createServer((socket) => socket.destroy()).listen(where);
   await once(other, 'listening');
-  const advice = `uses the port ${address.port}. Stop that program`;
+  const advice = `uses port ${address.port}. Stop that program`;
 
   expect(await requireNotAccepting(address).catch(describeFailure)).toContain(advice);
   expect(describeFailure(await tryListening(where).catch(listenFailed))).toContain(advice);

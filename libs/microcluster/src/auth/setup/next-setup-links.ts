@@ -9,7 +9,7 @@ import type { Setup } from './setup.js';
 
 export interface NextSetupLinksDeps {
   readonly setup: Pick<Setup, 'isEnabled' | 'isOpen'>;
-  readonly code: Pick<SetupCode, 'link'>;
+  readonly code: Pick<SetupCode, 'link' | 'discard' | 'isPermanent'>;
   readonly server: Pick<ManagementServer, 'url' | 'fingerprint'>;
   readonly trust: Pick<TrustStore, 'byName'>;
   readonly peers: Pick<Peers, 'with'>;
@@ -28,7 +28,14 @@ export class NextSetupLinks {
     if (url === undefined || !setup.isEnabled) return null;
     // This call deletes the previous code if no earlier one has, so that no later one deletes the new code.
     await setup.isOpen();
+    // An earlier caller may have received the current code.
+    await code.discard();
     return { url: await code.link(url), fingerprint };
+  }
+
+  /** @returns `null` also for the code on the machine's label, which a member could still use after its own removal */
+  async forPeer(): Promise<SetupLink['link']> {
+    return (await this.deps.code.isPermanent()) ? null : this.own();
   }
 
   /** @returns `null` also if the member fails, or has an earlier release. Neither must prevent its removal. */

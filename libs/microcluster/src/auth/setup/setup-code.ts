@@ -57,6 +57,16 @@ export class SetupCode {
     });
   }
 
+  /** Whether the vendor has supplied the code. Unlike a generated one, it never changes. */
+  async isPermanent(): Promise<boolean> {
+    const { vendorFile } = this.deps;
+    return (
+      vendorFile !== undefined &&
+      vendorFile !== '' &&
+      (await readVendorCode(vendorFile)) !== undefined
+    );
+  }
+
   /**
    * @param typed the code, or a link that contains it
    * @throws MicroclusterError `UNAUTHENTICATED`, or `TOO_MANY_LOGINS` even for the right code

@@ -30,7 +30,7 @@ export class ResetEndpoints {
     },
   })
   async nextLink(): Promise<SetupLink> {
-    return { link: await this.links.own() };
+    return { link: await this.links.forPeer() };
   }
 
   @CoreRoute('POST', RESET_PATH, {

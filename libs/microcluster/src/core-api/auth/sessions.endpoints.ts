@@ -115,16 +115,17 @@ export class SessionsEndpoints {
 
   @CoreRoute('POST', `${SESSIONS_PATH}/current/token`, {
     scope: AUTHENTICATED,
-    audit: false,
+    audit: 'session.login',
     allowedBeforeInit: true,
     doc: {
-      summary: "Issue a token for the caller's session that this member has signed",
+      summary: "Sign the caller's session again on this member",
       reply: loginSchema,
     },
   })
   async takeOver(request: CoreRequest): Promise<Login> {
     const session = this.sessionOf(request);
     if (session === undefined) throw badRequest('Only a session can move to this member');
+    request.audit({ target: session.id, detail: 'hand-over' });
     const { token, claims } = await this.sessionTransfers.takeOver(session);
     return { token, session: this.describe(request.actor, claims.member) };
   }

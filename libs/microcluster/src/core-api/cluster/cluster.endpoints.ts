@@ -122,9 +122,10 @@ export class ClusterEndpoints {
       signal,
       afterReply,
     });
+    const isReset = skipped.every(({ step }) => step !== 'reset');
     return encodeValue(removalReplySchema, {
       ...(skipped.length > 0 && { skipped: [...skipped] }),
-      ...(link !== null && { setup_link: link.url }),
+      ...(link !== null && isReset && { setup_link: link.url }),
     });
   }
 
