@@ -23,10 +23,11 @@ it('inserts the first note once, and lists it on the console page', async () => 
   const app = (await builder.compile()).createNestApplication();
   onTestFinished(() => app.close());
   await app.init();
-  expect(await app.get(NotesPage).list()).toEqual([{ id: 1, text: 'Welcome' }]);
+  const { repository } = app.get(NotesPage).list();
+  expect(await repository.find()).toEqual([{ id: 1, text: 'Welcome' }]);
 
   await app.get(FirstNote).onModuleInit();
-  expect(await app.get(NotesPage).list()).toHaveLength(1);
+  expect(await repository.find()).toHaveLength(1);
 });
 `;
 
