@@ -14,7 +14,7 @@ export const TOPICS = {
     'Users and scopes': /^auth\/|actor|scope|audit-log/,
     'Health and metrics': /^operations\/(?:health|metrics)\/|stale-state/,
     'Extension API for libraries':
-      /^(?:extension-api|cluster\/bus|database)\/|management|features|core-route/,
+      /^(?:extension-api|cluster\/bus|database)\/|management|features|core-route|overview/,
     Errors: /^errors\//,
   },
   '@microcluster/nest/client': {

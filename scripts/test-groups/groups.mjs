@@ -238,7 +238,7 @@ export const GROUPS = {
   },
   console: {
     about: 'The console in a browser',
-    minutes: 7,
+    minutes: 14,
     files: ['libs/console/', 'test/console/'],
     covers: ['scripts/console-ui.', ...nest('auth/', 'core-api/auth/', 'operations/status/')],
     tools: ['age', 'chromium', 'seaweedfs'],
@@ -380,8 +380,8 @@ export const SHARDS = {
   base: ['quick', 'core', 'contract', 'database', 'harness', 'newest'],
   storage: ['engine', 'limits', 'ported', 'years', 'interop'],
   cluster: ['membership', 'upgrades', 'operations'],
-  features: ['http', 'services', 'console', 'guides', 'site'],
-  deployment: ['appliance'],
+  features: ['http', 'services', 'console', 'guides'],
+  deployment: ['appliance', 'site'],
   updates: ['updates'],
   installation: ['projects', 'installers', 'scripts', 'node'],
 };
