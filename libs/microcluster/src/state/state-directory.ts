@@ -4,6 +4,7 @@ import path from 'node:path';
 import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
 import { badRequest, MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
+import { additionalKeyIds } from './certificates/key-pair-files.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';
 import { isPresent } from './file-presence.js';
 import { RemovalMark } from './removal-mark.js';
@@ -85,6 +86,11 @@ export class StateDirectory {
   /** Where the key pairs of additional servers are stored. */
   get certificatesPath(): string {
     return path.join(this.path, STATE_LAYOUT.certificates.name);
+  }
+
+  /** Identifies the keys in that folder. */
+  serverKeyIds(): Promise<string[]> {
+    return additionalKeyIds(this.certificatesPath);
   }
 
   get controlSocketPath(): string {

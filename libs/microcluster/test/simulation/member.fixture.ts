@@ -222,7 +222,8 @@ export class SimulatedMember {
       isOpen: () => true,
     };
     const calls = new RemovalCalls({ ...common, applications: common.peers });
-    const shared = { ...common, calls, coreTables, queue, failpoints };
+    const state = { serverKeyIds: async () => [] };
+    const shared = { ...common, state, calls, coreTables, queue, failpoints };
     const upgrades = RELEASE;
     const admission = {
       ...shared,

@@ -122,13 +122,6 @@ it('serves a file with an ETag and ranges', async () => {
   expect((await request('missing')).status).toBe(404);
 });
 
-it('accepts the longest key in a path', async () => {
-  const { request } = await serve();
-  const key = 'é'.repeat(1_024);
-  expect((await request(key, { method: 'PUT', body: CONTENT })).status).toBe(200);
-  expect(await (await request(key)).text()).toBe(CONTENT);
-});
-
 it('responds with 413 to an upload that is too large', async () => {
   const { request } = await serve();
   const response = await request('b', { method: 'PUT', body: Buffer.alloc(500_000) });

@@ -28,9 +28,6 @@ const ROUTER_OPTIONS = [
   'useSemicolonDelimiter',
 ];
 
-/** Fastify stores its default like a chosen value. It is not copied, so that a test has the daemon's default. */
-const FASTIFY_MAX_PARAM_LENGTH = 100;
-
 /**
  * Returns the adapter for a testing module. A plain `FastifyAdapter` is turned into a `MicroclusterAdapter` with the
  * same options. If the module has no daemon, the adapter is used unchanged, as with Nest's `Test`.
@@ -61,20 +58,15 @@ function optionsOf(adapter: FastifyAdapter): MicroclusterAdapterOptions {
   return {
     ...select(options, (name) => !elsewhere.has(name)),
     ...(isObject(routerOptions) && {
-      routerOptions: select(
-        routerOptions,
-        (name, value) =>
-          ROUTER_OPTIONS.includes(name) &&
-          !(name === 'maxParamLength' && value === FASTIFY_MAX_PARAM_LENGTH),
-      ),
+      routerOptions: select(routerOptions, (name) => ROUTER_OPTIONS.includes(name)),
     }),
   };
 }
 
-function select(from: object, isWanted: (name: string, value: unknown) => boolean): object {
+function select(from: object, isWanted: (name: string) => boolean): object {
   const entries = Object.entries(from);
   return Object.fromEntries(
-    entries.filter(([name, value]) => isWanted(name, value) && value !== undefined),
+    entries.filter(([name, value]) => isWanted(name) && value !== undefined),
   );
 }
 

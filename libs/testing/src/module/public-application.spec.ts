@@ -1,11 +1,11 @@
 /** Existing tests of a migrated application, which were written for Nest on Fastify and are unaware of clusters. */
 import { once } from 'node:events';
 import websocket from '@fastify/websocket';
-import { Controller, Get, Ip, Module, Param, Post } from '@nestjs/common';
+import { Controller, Get, Ip, Module, Post } from '@nestjs/common';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
-import { MicroclusterAdapter, MicroclusterModule } from '@microcluster/nest';
+import { MicroclusterModule } from '@microcluster/nest';
 import type { FastifyInstance } from 'fastify';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { Test } from './index.js';
 
@@ -16,9 +16,6 @@ class AppController {
   }
   @Post('cats') make() {
     return { id: 1 };
-  }
-  @Get('cats/:name') find(@Param('name') name: string) {
-    return name;
   }
   @Get('who') who(@Ip() ip: string) {
     return ip;
@@ -80,24 +77,6 @@ describe('an ordinary application under test', () => {
     const headers = { 'x-forwarded-for': '192.0.2.1' };
     expect((await app.inject({ url: '/api/who/', headers })).body).toBe('192.0.2.1');
   });
-});
-
-it.each([
-  [1_024, 'the daemon', () => undefined],
-  [1_024, 'a FastifyAdapter', () => new FastifyAdapter()],
-  [5, 'routerOptions', () => new FastifyAdapter({ routerOptions: { maxParamLength: 5 } })],
-  [5, 'the top-level option', () => new MicroclusterAdapter({ maxParamLength: 5 })],
-])('limits a path parameter to %i characters with %s', async (limit, _source, adapter) => {
-  const module = await Test.createTestingModule(
-    { imports: [AppModule] },
-    { bootstrap: true },
-  ).compile();
-  const app = module.createNestApplication<NestFastifyApplication>(adapter());
-  onTestFinished(() => app.close());
-  await app.init();
-
-  expect((await app.inject(`/cats/${'a'.repeat(limit)}`)).statusCode).toBe(200);
-  expect((await app.inject(`/cats/${'a'.repeat(limit + 1)}`)).statusCode).toBe(414);
 });
 
 it('the application uses the adapter that the test created, and its Fastify instance', async () => {

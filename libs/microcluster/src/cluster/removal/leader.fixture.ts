@@ -53,7 +53,7 @@ export function leaderOf(
     ...network,
     nodes,
     coreTables,
-    state: { certificatesPath: '/nonexistent' },
+    state: { serverKeyIds: async () => [] },
     calls: new RemovalCalls({ ...network, applications: network.peers }),
     failpoints: new Failpoints(),
     queue: new MembershipQueue(1),

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
-import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
+import { additionalKeyIds, writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { Failpoints, FAILPOINTS_BY_OPERATION } from '../member/failpoints.js';
 import type { Tables } from '../records/core-tables.js';
 import { addPending, at, openTables, type FixtureTables } from '../records/tables.fixture.js';
@@ -97,7 +97,7 @@ class FakeCluster implements RemovalEffects {
       coreTables: database.coreTables,
       failpoints: this.failpoints,
       identity,
-      state: { certificatesPath: this.certificatesPath },
+      state: { serverKeyIds: () => additionalKeyIds(this.certificatesPath) },
       logger: silentLogger,
     };
     const { signal } = new AbortController();

@@ -5,7 +5,6 @@ import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
-import { additionalKeyIds } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { hookSignal, hookTimeoutError } from '../hooks/hook-timeout.js';
@@ -22,7 +21,7 @@ export interface RemovalDeps extends StepRunDeps {
   /** The leader's identity. It has the cluster key, which the removed member also knew. */
   readonly identity: Pick<MemberIdentity, 'cluster' | 'hasCluster'>;
   /** It has the keys of the servers, which all members share too. */
-  readonly state: Pick<StateDirectory, 'certificatesPath'>;
+  readonly state: Pick<StateDirectory, 'serverKeyIds'>;
 }
 
 /** A step that may be unnecessary, or whose failure `force` may ignore. */
@@ -198,7 +197,7 @@ export class RemovalSteps {
   private async sharedKeys(): Promise<string[]> {
     const { identity, state } = this.deps;
     const cluster = identity.hasCluster ? publicKeyIdOf(identity.cluster.certificate) : undefined;
-    const servers = await additionalKeyIds(state.certificatesPath);
+    const servers = await state.serverKeyIds();
     return [...new Set(cluster === undefined ? servers : [cluster, ...servers])];
   }
 

@@ -25,9 +25,6 @@ import type { TestRequests } from './test-requests.js';
 
 export type FrameworkErrorHandler = NonNullable<FastifyServerOptions['frameworkErrors']>;
 
-/** Fastify's default of 100 characters rejects ordinary names, such as those of files, hosts and members. */
-const MAX_PARAM_LENGTH = 1_024;
-
 /**
  * Adds the listener constraint to the user's options, and creates the application's HTTP server without Fastify's
  * request handler. {@link connectFastify} subscribes to its requests.
@@ -42,7 +39,6 @@ export function fastifyOptions(
   return {
     ...options,
     routerOptions: {
-      maxParamLength: options.maxParamLength ?? MAX_PARAM_LENGTH,
       ...options.routerOptions,
       constraints: withListenerConstraint(options.routerOptions?.constraints),
     },
