@@ -1,10 +1,13 @@
 /** Sends the rows of a list as a CSV or JSON file. */
 import { Readable } from 'node:stream';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { badRequest } from '../errors/microcluster-error.js';
 import { RawReply } from '../http/core-router/core-route.js';
 import { spreadsheetText } from '../protocol/operator-input/spreadsheet-text.js';
 
 const CHUNK_LENGTH = 64 * 1024;
+/** How long the client of an export may stop reading. */
+export const MAX_PAUSE_MS = 60_000;
 
 /** Bytes are written in hexadecimal. `json` is any JSON text, such as an array or the number `3.0`. */
 export type ExportValue =
@@ -31,7 +34,8 @@ interface Format {
 
 /**
  * Creates the response of a route that exports a list, in the format that the query parameter `format` names: `csv` or
- * `json`. The rows are read as fast as the client receives them.
+ * `json`. The rows are read as fast as the client receives them. The response is cut off if the client stops reading for
+ * a minute.
  *
  * @throws MicroclusterError 400 for another format, and the errors of `open` and of the first rows
  */
@@ -45,9 +49,9 @@ export async function exportList(
   }
   const { columns, rows } = await open();
   const format = extension === 'csv' ? csvFormat(columns) : jsonFormat(columns);
-  const chunks = chunksOf(format, rows);
+  const chunks = withPauseLimit(chunksOf(format, rows), () => body.destroy());
   const first = await chunks.next();
-  const body = Readable.from(chunks, { objectMode: false });
+  const body: Readable = Readable.from(chunks, { objectMode: false });
   body.unshift(first.value);
   return new RawReply(200, body, {
     'Content-Type': `${format.type}; charset=utf-8`,
@@ -65,6 +69,20 @@ async function* chunksOf(format: Format, rows: ListExport['rows']): AsyncGenerat
     chunk = '';
   }
   yield chunk + format.end;
+}
+
+async function* withPauseLimit(
+  chunks: AsyncIterable<string>,
+  onTimeout: () => void,
+): AsyncGenerator<string> {
+  for await (const chunk of chunks) {
+    const timer = setTimeout(onTimeout, MAX_PAUSE_MS).unref();
+    try {
+      yield chunk;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
 }
 
 /** RFC 4180. Excel needs the byte order mark to read UTF-8. Every text is quoted, so NULL differs from empty text. */

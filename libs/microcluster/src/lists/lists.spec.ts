@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { matchingRows } from './array-list.js';
 import { exportList } from './export-list.js';
 import { parseListQuery } from './list-query.js';
@@ -145,6 +145,32 @@ describe('an export', () => {
 
     await ended;
     expect(read).toBeLessThan(20_000);
+  });
+
+  it('ends when its client stops reading for a minute, but not while it reads slowly', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => vi.useRealTimers());
+    const { promise: ended, resolve } = Promise.withResolvers();
+    function* endless() {
+      try {
+        for (;;) yield ['x'.repeat(100_000)];
+      } finally {
+        resolve();
+      }
+    }
+    const { body } = await download('csv', endless());
+    const client = body[Symbol.asyncIterator]();
+
+    for (let pause = 0; pause < 5; pause++) {
+      await client.next();
+      await vi.advanceTimersByTimeAsync(50_000);
+    }
+    expect(body.destroyed).toBe(false);
+    await vi.advanceTimersByTimeAsync(10_000);
+
+    expect(body.destroyed).toBe(true);
+    await ended;
+    await expect(client.next()).rejects.toThrow('Premature close');
   });
 
   it('rejects if the first rows fail, and fails the body if later ones do', async () => {

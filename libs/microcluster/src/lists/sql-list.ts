@@ -1,6 +1,7 @@
 /** Searches, filters, sorts and pages rows in SQL. */
 import { withSqlOptions, type SqlParameter } from '@microcluster/dqlite';
 import type { DataSource } from 'typeorm';
+import { MAX_PAUSE_MS } from './export-list.js';
 import {
   LIST_PAGE_SIZE,
   listColumn,
@@ -9,9 +10,6 @@ import {
   type ListPage,
   type ListQuery,
 } from './list-query.js';
-
-/** For the first row of an export, and for each pause of its client. */
-const STREAM_DEADLINE_MS = 60_000;
 
 export interface SqlListColumn {
   readonly name: string;
@@ -170,7 +168,7 @@ export async function* streamRows<Row>(
   try {
     const options = {
       signal,
-      deadlineMs: STREAM_DEADLINE_MS,
+      deadlineMs: MAX_PAUSE_MS,
       consistency: 'linearizable',
     } as const;
     yield* await withSqlOptions(options, () => runner.stream(sql, [...parameters]));
