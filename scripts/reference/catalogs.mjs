@@ -3,6 +3,7 @@ import ts from 'typescript';
 import { constantOf, exportsOf, parse } from './source.mjs';
 
 const FRAMEWORK = 'libs/microcluster/src/errors/catalog.ts';
+const REASONS = 'libs/microcluster/src/errors/reasons.ts';
 const PROBLEMS = 'libs/microcluster/src/errors/problems.ts';
 const EVENTS = 'libs/microcluster/src/errors/log-events.ts';
 const DATABASE = 'libs/dqlite/src/errors/catalog.ts';
@@ -11,7 +12,7 @@ const DATABASE = 'libs/dqlite/src/errors/catalog.ts';
 export async function loadCatalogs(root) {
   return {
     framework: await entriesOf(root, FRAMEWORK, 'MICROCLUSTER_ERRORS'),
-    reasons: await entriesOf(root, PROBLEMS, 'REASONS'),
+    reasons: await entriesOf(root, REASONS, 'REASONS'),
     problems: await entriesOf(root, PROBLEMS, 'PROBLEMS'),
     database: await entriesOf(root, DATABASE, 'DQLITE_ERRORS'),
     events: (await exportsOf(await parse(root, EVENTS))).WARNING_EVENTS,

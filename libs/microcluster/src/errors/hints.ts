@@ -1,15 +1,9 @@
 /** Looks up advice in the catalog of problems. The CLI loads this file, so keep its imports light. */
 import { networkInterfaces } from 'node:os';
 import { causesOf, errorMessage, stringProperty } from './causes.js';
-import {
-  PROBLEMS,
-  REASONS,
-  type Problem,
-  type ProblemCode,
-  type Reason,
-  type SystemOperation,
-} from './problems.js';
-import type { ErrorReason } from './reasons.js';
+import type { Problem, Reason, SystemOperation } from './problem.js';
+import { PROBLEMS, type ProblemCode } from './problems.js';
+import { REASONS, type ErrorReason } from './reasons.js';
 import { fillTemplate, type TemplateValues } from './template.js';
 
 const REASONS_BY_NAME: ReadonlyMap<string, Reason> = new Map(Object.entries(REASONS));

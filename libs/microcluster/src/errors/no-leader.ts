@@ -1,7 +1,7 @@
 /** The error for a request that needs a leader while this member reaches none. The caller can retry. */
 import { explain } from './hints.js';
 import type { MicroclusterError } from './microcluster-error.js';
-import { REASONS } from './problems.js';
+import { REASONS } from './reasons.js';
 import { specificError } from './specific-error.js';
 
 /** The note for a removal, and for its dry run. */

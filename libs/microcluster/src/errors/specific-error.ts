@@ -1,8 +1,7 @@
 /** Creates errors for the specific problems in the catalog. */
 import { findReason } from './hints.js';
 import { MicroclusterError, type MicroclusterErrorDetails } from './microcluster-error.js';
-import { REASONS } from './problems.js';
-import type { ErrorReason } from './reasons.js';
+import { REASONS, type ErrorReason } from './reasons.js';
 
 export interface SpecificErrorOptions extends Omit<MicroclusterErrorDetails, 'reason'> {
   /** Leaves the hint out of the message. Default: `true` if it is the reason's `fixedMessage`. */

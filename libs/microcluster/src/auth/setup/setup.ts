@@ -11,7 +11,7 @@ import type { Failpoint } from '../../cluster/member/failpoints.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
 import { checkField, inField } from '../../errors/field-error.js';
 import { badRequest, MicroclusterError } from '../../errors/microcluster-error.js';
-import { NEW_TOKEN } from '../../errors/problems.js';
+import { NEW_TOKEN } from '../../errors/reasons.js';
 import type { Actor } from '../../http/access/actor.js';
 import type { Authorizer } from '../../http/authorization/authorizer.js';
 import { outcomeOf } from '../../http/authorization/request-audit.js';

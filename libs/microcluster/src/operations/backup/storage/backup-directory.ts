@@ -8,7 +8,8 @@ import { createDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { isInMemory } from '@microcluster/dqlite/internal/file-system';
 import { causesOf, errorMessage, stringProperty } from '../../../errors/causes.js';
 import { explain, findSystemProblem } from '../../../errors/hints.js';
-import { PROBLEMS, type Problem } from '../../../errors/problems.js';
+import type { Problem } from '../../../errors/problem.js';
+import { PROBLEMS } from '../../../errors/problems.js';
 import { shellWord } from '../../../protocol/operator-input/typed-word.js';
 import { isDisposable } from '../../../settings/tmpfs.js';
 
