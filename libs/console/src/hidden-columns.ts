@@ -4,7 +4,7 @@ import type { DataSource, EntityMetadata } from 'typeorm';
 type Column = EntityMetadata['columns'][number];
 
 /** Decides which properties of an application's rows are shown. */
-export type HiddenProperties = Pick<HiddenColumns, 'hasProperty' | 'isStoredValue'>;
+export type HiddenProperties = Pick<HiddenColumns, 'hasProperty'>;
 
 export class HiddenColumns {
   private readonly columns: readonly Column[];
@@ -18,39 +18,49 @@ export class HiddenColumns {
     return [...new Set(this.columns.map(({ entityMetadata }) => entityMetadata.tableName))];
   }
 
+  /** The names of a table's hidden columns. */
+  namesIn(table: string): string[] {
+    return this.columns
+      .filter(({ entityMetadata }) => isSame(entityMetadata.tableName, table))
+      .map(({ databaseName }) => databaseName);
+  }
+
   /** Ignores the case of both names, as SQLite does. */
   has(table: string, column: string): boolean {
-    return this.columns.some(
-      ({ entityMetadata, databaseName }) =>
-        isSame(entityMetadata.tableName, table) && isSame(databaseName, column),
-    );
+    return this.namesIn(table).some((name) => isSame(name, column));
   }
 
-  /** A plain object, such as a row of `query()`, can come from any table, so only the property's name decides. */
-  hasProperty(holder: object, property: string): boolean {
-    if (!this.columns.some((column) => isPropertyOf(column, holder, property))) return false;
+  /**
+   * A plain object, such as a row of `query()`, can come from any table, so only the property's name decides.
+   *
+   * @param within the row's property that contains `holder`
+   */
+  hasProperty(holder: object, property: string, within?: string): boolean {
+    if (!this.columns.some((column) => this.isPropertyOf(column, property))) return false;
     const entity = this.entities.find(({ target }) => target === holder.constructor);
-    return entity?.columns.find((column) => column.propertyPath === property)?.isSelect !== true;
+    if (entity === undefined) return within === undefined || !this.isJson(within);
+    return entity.columns.find((column) => column.propertyPath === property)?.isSelect !== true;
   }
 
-  /** Whether a property has a column's value, such as JSON, and so cannot have a related or embedded entity. */
-  isStoredValue(property: string): boolean {
-    const has = (parts: readonly { propertyPath: string }[]): boolean =>
-      parts.some(({ propertyPath }) => propertyPath === property);
+  private isPropertyOf({ propertyName, databaseName }: Column, property: string): boolean {
+    if (propertyName === property || isSame(databaseName, property)) return true;
+    // `getRawMany()` puts an alias before the name of a column.
     return (
-      this.entities.some(({ columns }) => has(columns)) &&
-      !this.entities.some(({ relations, embeddeds }) => has(relations) || has(embeddeds))
+      property.endsWith(`_${databaseName}`) &&
+      !this.entities.some(({ columns }) => columns.some((it) => it.databaseName === property))
     );
   }
-}
 
-function isPropertyOf(column: Column, holder: object, property: string): boolean {
-  const { propertyName, databaseName, entityMetadata } = column;
-  if (propertyName === property || isSame(databaseName, property)) return true;
-  if (!property.endsWith(`_${databaseName}`)) return false;
-  // `getRawMany()` puts an alias before the name of each of the entity's columns.
-  const alias = property.slice(0, -databaseName.length);
-  return entityMetadata.columns.some((it) => it !== column && alias + it.databaseName in holder);
+  /** Whether a property has a column's parsed value, and so cannot have a related or embedded entity. */
+  private isJson(property: string): boolean {
+    const isNamed = (part: { propertyPath: string }): boolean => part.propertyPath === property;
+    const isParsed = ({ type, transformer }: Column): boolean =>
+      String(type).includes('json') || transformer !== undefined;
+    return (
+      this.entities.some(({ columns }) => columns.filter(isNamed).some(isParsed)) &&
+      !this.entities.some(({ relations, embeddeds }) => [...relations, ...embeddeds].some(isNamed))
+    );
+  }
 }
 
 function isSame(a: string, b: string): boolean {

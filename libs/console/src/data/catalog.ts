@@ -3,6 +3,7 @@ import type { DqliteDataSource, SqlParameter } from '@microcluster/dqlite';
 import { applicationTables, type ApplicationTable } from '@microcluster/nest';
 import { ForbiddenException, NotFoundException } from '@nestjs/common';
 import { HiddenColumns } from '../hidden-columns.js';
+import { hiddenPlaces } from './hidden-places.js';
 
 export type Manager = DqliteDataSource['manager'];
 
@@ -17,15 +18,6 @@ interface Instruction {
 const OPENS_TREE = new Set(['OpenRead', 'ReopenIdx']);
 const OPENS_VIRTUAL_TABLE = 'VOpen';
 const READS_COLUMN = 'Column';
-/**
- * The columns of a table and of its indexes, in their stored order. An expression has no name, and a virtual generated
- * column is not stored.
- */
-const STORED_COLUMNS = `SELECT rootpage, seqno AS position, info.name AS name
-    FROM sqlite_master AS tree, pragma_index_xinfo(tree.name) AS info WHERE tbl_name = ? COLLATE NOCASE AND cid <> -1
-  UNION ALL SELECT rootpage, row_number() OVER (ORDER BY cid) - 1, info.name
-    FROM sqlite_master AS tree, pragma_table_xinfo(tree.name) AS info
-    WHERE tree.name = ? COLLATE NOCASE AND hidden <> 2 AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(tree.name))`;
 
 export function quoteName(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
@@ -93,25 +85,12 @@ export class Catalog {
 
   /** The columns that have `select: false`, and those of a view or a generated column that read such a column. */
   async hiddenAmong(table: string, columns: readonly string[]): Promise<string[]> {
-    const places = await this.hiddenPlaces();
+    const places = await hiddenPlaces(this.manager, this.hidden);
     const hidden = columns.filter((column) => this.hidden.has(table, column));
     const others = columns.filter((column) => !hidden.includes(column));
     if (others.length === 0 || !(await this.reads(places, table, others))) return hidden;
     for (const column of others) if (await this.reads(places, table, [column])) hidden.push(column);
     return hidden;
-  }
-
-  /** The root page and the position of each hidden column, and of each indexed expression of its table. */
-  private async hiddenPlaces(): Promise<Set<string>> {
-    const places = new Set<string>();
-    for (const table of this.hidden.tables) {
-      type Stored = { rootpage: number; position: number; name: string | null };
-      for (const it of await this.inspect<Stored>(STORED_COLUMNS, [table, table])) {
-        if (it.name === null || this.hidden.has(table, it.name))
-          places.add(`${it.rootpage}:${it.position}`);
-      }
-    }
-    return places;
   }
 
   private async reads(

@@ -35,12 +35,17 @@ const Device = new EntitySchema({
   relations: { site: { type: 'many-to-one', target: 'sites' } },
 });
 const SCHEMA = [
-  `CREATE TABLE sites (id INTEGER PRIMARY KEY, twice AS (id * 2), signing_key TEXT, start AS (substr(signing_key, 1, 6)))`,
+  `CREATE TABLE sites (id INTEGER PRIMARY KEY, twice AS (id * 2), signing_key TEXT, start AS (substr(signing_key, 1, 6)),
+     thrice AS (id * 3 + length('signing_key)') - 12) STORED, upper_start AS (upper(start)) STORED)`,
   `INSERT INTO sites VALUES (1, 'secret-key')`,
   'CREATE INDEX by_key ON sites (signing_key)',
   'CREATE VIEW renamed AS SELECT id, signing_key AS other FROM sites',
   'CREATE INDEX by_lower_key ON sites (lower(signing_key))',
   'CREATE VIEW lowered AS SELECT lower(signing_key) AS other FROM sites ORDER BY 1',
+  'CREATE INDEX by_start ON sites (start)',
+  'CREATE VIEW starts AS SELECT start FROM sites ORDER BY 1',
+  'CREATE INDEX by_parity ON sites (id % 2)',
+  'CREATE VIEW parities AS SELECT id % 2 AS parity FROM sites ORDER BY 1',
   'CREATE VIEW only_keys AS SELECT signing_key FROM renamed, sites',
   `CREATE TABLE devices (id INTEGER PRIMARY KEY, name TEXT, online BOOLEAN, size INTEGER, seen_at DATETIME, token TEXT,
      siteId INTEGER, settings TEXT DEFAULT '{"token":"public"}', price INTEGER)`,
@@ -164,6 +169,11 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
     list = () => ({ repository, where: [] });
     expect(await keys('')).toEqual([]);
     expect(await revoke('7')).toBe('"7" no longer exists');
+
+    list = () => ({ repository, where: { site: [] } });
+    expect(await keys('')).toEqual([]);
+    list = () => ({ repository, where: [{ site: [] }, { id: 9, site: [{ id: 1 }] }] });
+    expect(await keys('')).toEqual(['9']);
   });
 
   it("shows a repository's relations and JSON, and does not filter transformed values", async () => {
@@ -183,6 +193,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       (await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getRawMany()).map(
         (row) => ({ ...row, id: 1 }),
       ),
+      [{ id: 1, name: 'device-1', d_token: 'secret', size: { token: 'secret' } }],
       withSite(await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getMany()),
     ]) {
       list = () => rows;
@@ -199,16 +210,18 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
 
   it('hides such a column on the page Data, also in views and generated columns', async () => {
     expect(await get('tables/rows?table=sites')).toMatchObject({
-      columns: ['id', 'twice'],
-      hidden: ['signing_key', 'start'],
+      columns: ['id', 'twice', 'thrice'],
+      hidden: ['signing_key', 'start', 'upper_start'],
     });
     expect(await get('tables/rows?table=renamed')).toMatchObject({ hidden: ['other'] });
     expect(await get('tables/rows?table=only_keys')).toContain('select: false');
     expect(await get('tables/rows?table=lowered')).toContain('select: false');
+    expect(await get('tables/rows?table=starts')).toContain('select: false');
+    expect(await get('tables/rows?table=parities')).toMatchObject({ columns: ['parity'] });
     expect(await get('tables/rows?table=sites&search=secret')).toMatchObject({ total: 0 });
     expect(await get('tables/rows?table=sites&sort=signing_key')).toContain('no column');
-    expect(await get('tables/row?table=sites')).toMatchObject({ values: { length: 2 } });
-    expect(await exported('tables/export?table=sites')).toEqual([{ id: 1, twice: 2 }]);
+    expect(await get('tables/row?table=sites')).toMatchObject({ values: { length: 3 } });
+    expect(await exported('tables/export?table=sites')).toEqual([{ id: 1, twice: 2, thrice: 3 }]);
   });
 
   if (portedFrom) return;
@@ -263,6 +276,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
 
       list = async () => ({ ...(await page({ offset: 0, limit: 60 })), total: 100 });
       expect(await get('pages/named/export?format=csv')).toContain('only 60 of 100 rows');
+      expect(await revoke('0')).toBe('"0" no longer exists');
     });
 
     it('looks for the row of an action with the filters that the user has set', async () => {
@@ -271,6 +285,23 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       expect(await get('pages/named/actions/revoke?is.name=second', { key: '3' })).toEqual({
         message: 'Revoked second',
       });
+    });
+
+    it('exports every remaining row while others are replaced', async () => {
+      let isReplaced = false;
+      list = async (query) => {
+        if (query.offset > 0 && !isReplaced) {
+          isReplaced = true;
+          await database.query(
+            `UPDATE devices SET id = -id, seen_at = '2020-01-01' WHERE id > 8090`,
+          );
+        }
+        return page(query);
+      };
+
+      const ids = (await exported('pages/named/export?')).map(({ id }) => id);
+
+      expect(ids.filter((id) => id > 0)).toHaveLength(COUNT);
     });
 
     it.each([

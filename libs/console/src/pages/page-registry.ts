@@ -79,8 +79,7 @@ export class PageRegistry implements OnModuleInit {
   }
 
   private readonly properties: HiddenProperties = {
-    hasProperty: (holder, property) => this.hiddenColumns().hasProperty(holder, property),
-    isStoredValue: (property) => this.hiddenColumns().isStoredValue(property),
+    hasProperty: (...names) => this.hiddenColumns().hasProperty(...names),
   };
 
   private hiddenColumns(): HiddenColumns {

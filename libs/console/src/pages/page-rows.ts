@@ -97,8 +97,8 @@ export class PageRows {
         throw this.misuse(`several rows have the key "${key}"; set "key" to a unique property`);
       }
       if (row !== undefined) return row;
-      if (query === view || source instanceof RepositorySource) continue;
-      for await (const candidate of source.all(ALL)) if (hasKey(candidate)) return candidate;
+      if (query === view) continue;
+      for await (const candidate of source.scan?.() ?? []) if (hasKey(candidate)) return candidate;
     }
     throw new NotFoundException(`"${key}" no longer exists`);
   }
@@ -128,8 +128,7 @@ export class PageRows {
   }
 
   private hiddenWithin(column: string): IsHidden {
-    return (holder, property) =>
-      this.hidden.hasProperty(holder, property) && !this.hidden.isStoredValue(column);
+    return (holder, property) => this.hidden.hasProperty(holder, property, column);
   }
 
   private async open(query: ListQuery, context: ConsoleContext, key?: string): Promise<RowSource> {

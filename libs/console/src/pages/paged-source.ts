@@ -11,6 +11,9 @@ const MAX_PASSES = 3;
 /** Calls `list()` with the same query for other rows. */
 export type ListAgain = (offset: number, limit: number) => Promise<ConsoleRows<object>>;
 
+/** Yields rows, and returns their number and the total of each call. */
+type Scan = AsyncGenerator<object, { count: number; totals: number[] }>;
+
 export function pagedSource(
   { rows, total }: ConsoleRows<object>,
   listAgain: ListAgain,
@@ -29,26 +32,34 @@ export function pagedSource(
       offset,
       limit: LIST_PAGE_SIZE,
     }),
-    all: () => (rows.length >= total ? rows : eachOnce(listAgain, context)),
+    async *all() {
+      const { count, totals } = yield* scan();
+      if (totals.some((it) => count >= it)) return;
+      throw new ConflictException(
+        `The application has returned only ${count} of ${totals.at(-1)} rows. Narrow the list, or sort it by a column that does not change`,
+      );
+    },
     candidates: async () => rows,
+    scan,
   };
+
+  async function* scan(): Scan {
+    if (rows.length < total) return yield* eachOnce(listAgain, context);
+    yield* rows;
+    return { count: rows.length, totals: [total] };
+  }
 }
 
 /**
  * The calls of `list()` share no snapshot, so a row can move into the part that was already read, by itself or because
- * others were deleted. The count or the total then shows that, and the next pass finds the row.
- *
- * @throws ConflictException if rows are still missing after the last pass
+ * others were deleted. Inserts can hide that in the total, so only a pass without a new row shows that none is missing.
  */
-async function* eachOnce(
-  listAgain: ListAgain,
-  { keyOf, misuse }: SourceContext,
-): AsyncGenerator<object> {
+async function* eachOnce(listAgain: ListAgain, { keyOf, misuse }: SourceContext): Scan {
   const seen = new Set<string | null>();
   const totals: number[] = [];
   let count = 0;
-  for (let pass = 1; ; pass += 1) {
-    let hasShrunk = false;
+  for (let pass = 1; pass <= MAX_PASSES; pass += 1) {
+    const before = count;
     for await (const { rows, total } of chunksOf(listAgain)) {
       const keys = rows.map(keyOf);
       if (!keys.includes(null) && new Set(keys).size < keys.length) {
@@ -58,18 +69,13 @@ async function* eachOnce(
       yield* unseen;
       count += unseen.length;
       for (const key of keys) seen.add(key);
-      hasShrunk ||= total < (totals.at(-1) ?? 0);
       totals.push(total);
     }
-    const isComplete = totals.some((total) => count >= total);
+    const isSingleCall = totals.length === 1;
     // Another pass would repeat the rows that have no key.
-    const isLast = pass === MAX_PASSES || seen.has(null);
-    if (isComplete && (isLast || !hasShrunk)) return;
-    if (!isLast) continue;
-    throw new ConflictException(
-      `The application has returned only ${count} of ${totals.at(-1)} rows. Narrow the list, or sort it by a column that does not change`,
-    );
+    if (count === before || isSingleCall || seen.has(null)) break;
   }
+  return { count, totals };
 }
 
 /** Each offset is a multiple of the limit, also if `list()` returns fewer rows than it is asked for. */

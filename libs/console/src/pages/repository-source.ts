@@ -163,13 +163,13 @@ export class RepositorySource implements RowSource {
   private builder(
     relations?: ConsoleRepositoryRows['relations'],
   ): SelectQueryBuilder<ObjectLiteral> {
-    const { repository, where } = this.listed;
+    const { repository } = this.listed;
+    const where = satisfiable(this.listed.where ?? {}, this.metadata);
     const builder = repository.createQueryBuilder(ALIAS).setFindOptions({
       ...(where !== undefined && { where }),
       ...(relations !== undefined && { relations }),
     });
-    // TypeORM ignores an empty list of alternatives, such as the sites of a user who has none.
-    return Array.isArray(where) && where.length === 0 ? builder.andWhere('0 = 1') : builder;
+    return where === undefined ? builder.andWhere('0 = 1') : builder;
   }
 
   /** Plain SQL, because `portedFrom` would check the fragments of a query builder against another dialect. */
@@ -191,6 +191,30 @@ export class RepositorySource implements RowSource {
   private typeOf(column: EntityColumn): string {
     return this.listed.repository.manager.dataSource.driver.normalizeType(column);
   }
+}
+
+/**
+ * TypeORM ignores an empty list of alternatives, such as the sites of a user who has none, and then returns every row.
+ *
+ * @returns the condition without the alternatives that have such a list, or `undefined` if none remains
+ */
+function satisfiable(where: object, metadata: EntityMetadata, prefix = ''): object | undefined {
+  if (Array.isArray(where)) {
+    const kept = where.flatMap((it: object) => satisfiable(it, metadata, prefix) ?? []);
+    return kept.length > 0 ? kept : undefined;
+  }
+  // Keep an operator or an entity, whose loaded relations can be empty.
+  if (where.constructor !== Object) return where;
+  const result: Record<string, unknown> = { ...where };
+  for (const [name, value] of Object.entries(where)) {
+    const path = prefix + name;
+    if (typeof value !== 'object' || value === null) continue;
+    const related = metadata.findRelationWithPropertyPath(path)?.inverseEntityMetadata;
+    if (related === undefined && !metadata.hasEmbeddedWithPropertyPath(path)) continue;
+    result[name] = satisfiable(value, related ?? metadata, related ? '' : `${path}.`);
+    if (result[name] === undefined) return undefined;
+  }
+  return result;
 }
 
 /** What `formatNumber()` returns. */

@@ -11,6 +11,8 @@ export interface RowSource {
   all(query: ListQuery): Iterable<object> | AsyncIterable<object>;
   /** Rows that include those with this key, unless they have left the result. */
   candidates(key: string): Promise<readonly object[]>;
+  /** As many rows as can be found, if the candidates can lack one that exists. */
+  scan?(): AsyncIterable<object>;
 }
 
 /** What all sources get from their page. */
