@@ -1,6 +1,7 @@
 /** Tracks how far an operator's script has come, so that its error can say which statements to run again. */
 import { databaseCauseOf, describeError } from '../../errors/error-mapping.js';
 import type { ScriptPlan } from './script-plan.js';
+import type { ScriptStep } from './script-step.js';
 
 /** Statements are counted from 1. */
 export class ScriptProgress {
@@ -21,11 +22,15 @@ export class ScriptProgress {
   /**
    * Runs a COMMIT, or a write outside a transaction.
    *
-   * @param action the write's first words, such as `INSERT OR FAIL`
+   * @param step the write
    */
-  async commit(work: () => Promise<void>, action = ''): Promise<void> {
+  async commit(
+    work: () => Promise<void>,
+    step?: Pick<ScriptStep, 'action' | 'returnsRows'>,
+  ): Promise<void> {
     this.isCommitting = true;
-    this.keepsRows = action.includes('OR FAIL');
+    // A write with RETURNING runs in a transaction of its own, which an error rolls back.
+    this.keepsRows = step?.returnsRows === false && step.action.includes('OR FAIL');
     await work();
     this.isCommitting = false;
     this.hasCommitted = true;
@@ -45,7 +50,7 @@ export class ScriptProgress {
     // An error that is not the database's, such as a full disk for the result, can follow the commit.
     const isUnknown =
       this.isCommitting && (databaseCauseOf(error) ? reason === 'OUTCOME_UNKNOWN' : !isRejected);
-    const isPartial = this.isCommitting && this.keepsRows && status === 409;
+    const isPartial = this.isCommitting && this.keepsRows && followsConflictClause(error);
     const failed = isPartial
       ? 'failed, but has kept the rows that it changed before the error'
       : 'failed';
@@ -68,6 +73,11 @@ export class ScriptProgress {
       .filter((sentence) => sentence !== undefined)
       .join('. ');
   }
+}
+
+/** A foreign key ignores `OR FAIL`, and undoes the whole statement. */
+function followsConflictClause(error: unknown): boolean {
+  return /^(?:UNIQUE|CHECK|NOT NULL) constraint failed/.test(databaseCauseOf(error)?.message ?? '');
 }
 
 /** @param predicate in the singular */

@@ -181,9 +181,7 @@ class BatchRun {
     const holdsWriteLock = inTransaction && this.hasLocked && !this.options.readOnly;
     const run = (): Promise<void> =>
       handler.handle(step, { connection, options, inTransaction, holdsWriteLock });
-    await (!inTransaction && classify(step.sql).writes
-      ? this.progress.commit(run, step.action)
-      : run());
+    await (!inTransaction && classify(step.sql).writes ? this.progress.commit(run, step) : run());
   }
 
   private async control(control: Control, { opening }: ScriptStep): Promise<void> {

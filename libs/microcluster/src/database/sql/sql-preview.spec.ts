@@ -189,6 +189,22 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
     expect(await names()).toEqual(['a', 'b']);
   });
 
+  it.each([
+    ['CHECK', 'VALUES (1, NULL), (-1, NULL)', 1],
+    ['NOT NULL', 'VALUES (1, NULL), (NULL, NULL)', 1],
+    ['FOREIGN KEY', 'VALUES (1, NULL), (2, 9)', 0],
+    ['UNIQUE', 'VALUES (1, NULL), (1, NULL) RETURNING n', 0],
+  ])('say whether OR FAIL has kept rows after a %s error: %s', async (error, values, kept) => {
+    await run(`DROP TABLE IF EXISTS checked;
+      CREATE TABLE checked (n INT NOT NULL UNIQUE CHECK (n > 0), parent INT REFERENCES checked (n))`);
+
+    const { text } = await failureOf(`INSERT OR FAIL INTO checked ${values}`);
+
+    expect(text).toContain(error);
+    expect((await database.engine.run('SELECT n FROM checked')).rows).toHaveLength(kept);
+    expect(text.includes('has kept the rows')).toBe(kept > 0);
+  });
+
   it('do not count the statements of an open transaction as committed', async () => {
     const insert = (name: string) => `INSERT INTO t (name) VALUES ('${name}');`;
     const query = `${insert('b')} BEGIN; ${insert('c')} ${insert('a')} ${insert('d')} COMMIT`;
