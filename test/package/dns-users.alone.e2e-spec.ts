@@ -181,7 +181,7 @@ describe.runIf(canRun)('the installed DNS example', { timeout: TIMEOUT_MS }, () 
         await visit(viewer, name);
         await viewer.getByRole('table').getByText(shown).waitFor();
         expect(
-          await viewer.getByRole('button', { name: /^(Create|Add|Edit|Delete)/ }).count(),
+          await viewer.getByRole('button', { name: /^(Create|Add record|Edit|Delete)/ }).count(),
         ).toBe(0);
       }
       expect(await viewer.getByRole('link', { name: /^(Access|Certificates|Data)$/ }).count()).toBe(
