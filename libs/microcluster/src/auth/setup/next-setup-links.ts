@@ -1,4 +1,5 @@
 /** The link that opens a member's setup page after its reset or removal. */
+import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import { parseValue } from '../../protocol/parse-body.js';
@@ -11,7 +12,8 @@ export interface NextSetupLinksDeps {
   readonly setup: Pick<Setup, 'isEnabled' | 'isOpen'>;
   readonly code: Pick<SetupCode, 'link' | 'discard' | 'isPermanent'>;
   readonly server: Pick<ManagementServer, 'url' | 'fingerprint'>;
-  readonly trust: Pick<TrustStore, 'byName'>;
+  readonly trust: Pick<TrustStore, 'byName' | 'onChange'>;
+  readonly lifecycle: Pick<DaemonState, 'name'>;
   readonly peers: Pick<Peers, 'with'>;
 }
 
@@ -19,7 +21,20 @@ const PEER_TIMEOUT_MS = 5_000;
 
 /** A member does not accept the code, so the link can exist before the machine leaves its cluster. */
 export class NextSetupLinks {
-  constructor(private readonly deps: NextSetupLinksDeps) {}
+  /** The members that have received the generated code. */
+  private readonly recipients = new Set<string>();
+
+  constructor(private readonly deps: NextSetupLinksDeps) {
+    deps.trust.onChange((members) => {
+      const isMember = (recipient: string): boolean =>
+        members.some(({ name }) => name === recipient);
+      if (this.recipients.values().every(isMember)) return;
+      this.recipients.clear();
+      // A removed member must not control this machine later. This member's own reset also empties the store.
+      // If the deletion fails, the next start repeats it.
+      if (deps.lifecycle.name === 'ready') deps.code.discard().catch(() => undefined);
+    });
+  }
 
   /** @returns `null` if this machine has no setup page */
   async own(): Promise<SetupLink['link']> {
@@ -28,14 +43,14 @@ export class NextSetupLinks {
     if (url === undefined || !setup.isEnabled) return null;
     // This call deletes the previous code if no earlier one has, so that no later one deletes the new code.
     await setup.isOpen();
-    // An earlier caller may have received the current code.
-    await code.discard();
     return { url: await code.link(url), fingerprint };
   }
 
   /** @returns `null` also for the code on the machine's label, which a member could still use after its own removal */
-  async forPeer(): Promise<SetupLink['link']> {
-    return (await this.deps.code.isPermanent()) ? null : this.own();
+  async forPeer(name: string | undefined): Promise<SetupLink['link']> {
+    if (await this.deps.code.isPermanent()) return null;
+    if (name !== undefined) this.recipients.add(name);
+    return this.own();
   }
 
   /** @returns `null` also if the member fails, or has an earlier release. Neither must prevent its removal. */

@@ -29,8 +29,8 @@ export class ResetEndpoints {
       reply: setupLinkSchema,
     },
   })
-  async nextLink(): Promise<SetupLink> {
-    return { link: await this.links.forPeer() };
+  async nextLink({ context }: CoreRequest): Promise<SetupLink> {
+    return { link: await this.links.forPeer(context.peer?.name) };
   }
 
   @CoreRoute('POST', RESET_PATH, {

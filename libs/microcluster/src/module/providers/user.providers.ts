@@ -81,6 +81,7 @@ export const USER_PROVIDERS: Provider[] = [
     code: SetupCode,
     server: ManagementServer,
     trust: TrustStore,
+    lifecycle: DaemonState,
     peers: Peers,
   }),
 ];
