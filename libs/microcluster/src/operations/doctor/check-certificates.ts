@@ -1,5 +1,6 @@
 /** Checks that certificates are valid and consistent across members. */
 import { capitalize } from '../../errors/hints.js';
+import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import {
   replacement,
@@ -120,8 +121,9 @@ function validity(facts: Facts, { certificate, names, holders }: SharedCertifica
     const repair = `Correct the clock of ${abbreviatedList(early.map((holder) => holder.name))}`;
     return [{ ...finding, problem, repair, console: null }];
   }
-  // An ACME client renews a public server's short-lived certificate when a third of its lifetime is left.
-  const lifetimeMs = certificate.public === true ? to.getTime() - from.getTime() : Infinity;
+  // An ACME client renews a short-lived certificate when a third of its lifetime is left.
+  const mayBeAcme = certificate.public === true || name === MANAGEMENT_CERTIFICATE;
+  const lifetimeMs = mayBeAcme ? to.getTime() - from.getTime() : Infinity;
   if (now + Math.min(EXPIRY_WARNING_MS, lifetimeMs / 4) > to.getTime()) {
     const days = Math.ceil((to.getTime() - now) / DAY_MS);
     const problem = `${what} expires in ${days} days, on ${dayOf(to)}`;

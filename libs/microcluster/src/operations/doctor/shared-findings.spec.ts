@@ -44,12 +44,17 @@ describe('a certificate that all members present', () => {
   });
 
   it.each([
-    [3, 0],
-    [1, 1],
-  ])('warns about a certificate for six days only when its renewal is late', (left, count) => {
-    const web = { ...served('web', left), not_before: new Date(+NOW - (6 - left) * DAY_MS) };
-    expect(onAll(() => ({ certificates: [web] }))).toHaveLength(count);
-  });
+    ['web', 3, 0],
+    ['web', 1, 1],
+    ['management', 3, 0],
+    ['management', 1, 1],
+  ])(
+    'warns about a %s certificate for six days only when its renewal is late',
+    (name, left, count) => {
+      const web = { ...served(name, left), not_before: new Date(+NOW - (6 - left) * DAY_MS) };
+      expect(onAll(() => ({ certificates: [web] }))).toHaveLength(count);
+    },
+  );
 
   it.each(['cluster', 'private'])('has no upload in the console if it is for %s', (name) => {
     expect(onAll(() => ({ certificates: [served(name, 5)] }))).toMatchObject([
