@@ -1,8 +1,9 @@
 /** A customer follows the problems of the Overview to their actions, without a shell. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
+import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/generate.js';
 import type { Daemon } from '../support/daemon.js';
 import { ADMINISTRATOR, startAppliances } from './support/appliances.js';
 import { loginLink } from './support/cluster.js';
@@ -20,9 +21,11 @@ async function logIn(page: Page): Promise<void> {
   await visit(page, 'Overview');
 }
 
+const filesOf = ({ stateDir }: Daemon) => [`${stateDir}.crt`, `${stateDir}.key`];
+
 /** Issues a certificate, and returns the paths of its files. */
-function issue({ stateDir }: Daemon, days: number, key: 'new key' | 'same key') {
-  const [crtFile, keyFile] = [`${stateDir}.crt`, `${stateDir}.key`];
+function issue(daemon: Daemon, days: number, key: 'new key' | 'same key') {
+  const [crtFile, keyFile] = filesOf(daemon);
   const request = `req -x509 -nodes -days ${days} -subj /O=Example -addext subjectAltName=DNS:db.example`;
   const ofKey =
     key === 'new key' ? '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout' : '-new -key';
@@ -38,8 +41,8 @@ it('leads from a dead member to a cluster whose keys no former member has', asyn
   await using machines = await startAppliances(3);
   const [first, second, dead] = machines;
   const { daemon } = first;
-  const install = (days: number, key: 'new key' | 'same key') =>
-    daemon.control('certificates', 'set', 'management', ...issue(daemon, days, key));
+  const install = (days: number) =>
+    daemon.control('certificates', 'set', 'management', ...issue(daemon, days, 'same key'));
   const warnings = async (): Promise<string[]> =>
     JSON.parse((await second.daemon.tryControl('doctor', '--format', 'json')).out)
       .filter(({ severity }: { severity: string }) => severity !== 'info')
@@ -50,13 +53,22 @@ it('leads from a dead member to a cluster whose keys no former member has', asyn
     await other.daemon.join(await daemon.issueToken(other.daemon.name));
   const dialog = page.getByRole('dialog');
 
-  await install(10, 'new key');
+  // This certificate is backdated, so it is in the last quarter of its lifetime.
+  const expiring = await generateKeyPair({
+    validDays: 10,
+    subject: { organization: 'Example', commonName: 'db.example' },
+    commonName: 'db.example',
+  });
+  const [crtFile, keyFile] = filesOf(daemon);
+  writeFileSync(crtFile, expiring.certificate);
+  writeFileSync(keyFile, expiring.privateKey);
+  await daemon.control('certificates', 'set', 'management', crtFile, keyFile);
   await expect.poll(warnings).toEqual([expect.stringContaining('expires in 10 days')]);
   await page.goto(first.url);
   await logIn(page);
   await problemsOn(page, 'expires in').getByRole('link', { name: 'Install a certificate' }).click();
   await page.getByRole('button', { name: 'Install certificate' }).waitFor();
-  await install(300, 'same key');
+  await install(300);
   await page.reload();
   await visit(page, 'Overview');
 
@@ -91,7 +103,7 @@ it('leads from a dead member to a cluster whose keys no former member has', asyn
   const exposed = [expect.stringMatching(/^c3 .*private key.*"management"/)];
   await expect.poll(warnings).toEqual(exposed);
   await problemsOn(page, 'two members').getByRole('button', { name: 'Add member' }).waitFor();
-  await install(400, 'same key');
+  await install(400);
   await expect.poll(warnings).toEqual(exposed);
   await page.reload();
   await problemsOn(page, 'private key')

@@ -36,17 +36,24 @@ export class HiddenColumns {
    * @param within the row's property that contains `holder`
    */
   hasProperty(holder: object, property: string, within?: string): boolean {
-    if (!this.columns.some((column) => this.isPropertyOf(column, property))) return false;
+    if (!this.columns.some((column) => this.isPropertyOf(column, holder, property))) return false;
     const entity = this.entities.find(({ target }) => target === holder.constructor);
     if (entity === undefined) return within === undefined || !this.isJson(within);
     return entity.columns.find((column) => column.propertyPath === property)?.isSelect !== true;
   }
 
-  private isPropertyOf({ propertyName, databaseName }: Column, property: string): boolean {
+  private isPropertyOf(column: Column, holder: object, property: string): boolean {
+    const { propertyName, databaseName, entityMetadata: entity } = column;
     if (propertyName === property || isSame(databaseName, property)) return true;
-    // `getRawMany()` puts an alias before the name of a column.
+    if (!property.endsWith(`_${databaseName}`)) return false;
+    // `getRawMany()` puts an alias before the name of each column, but `has_password` is no such name.
+    const alias = property.slice(0, -databaseName.length - 1);
+    if (entity.columns.some((it) => it !== column && `${alias}_${it.databaseName}` in holder))
+      return true;
+    const isUsualAlias =
+      alias.length === 1 || isSame(alias, entity.name) || isSame(alias, entity.tableName);
     return (
-      property.endsWith(`_${databaseName}`) &&
+      isUsualAlias &&
       !this.entities.some(({ columns }) => columns.some((it) => it.databaseName === property))
     );
   }

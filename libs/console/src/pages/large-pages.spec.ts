@@ -204,6 +204,9 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       }
     }
 
+    list = () => [{ id: 1, has_token: true }];
+    expect(await exported('pages/plain/export?')).toEqual(list());
+
     list = () => ({ repository });
     expect((await get('pages/tokens')).rows[0].cells).toEqual([1, 'secret-1']);
   });
