@@ -13,16 +13,16 @@ export async function loadCatalogs(root) {
   return {
     framework: await entriesOf(root, FRAMEWORK, 'MICROCLUSTER_ERRORS'),
     reasons: await entriesOf(root, REASONS, 'REASONS'),
-    problems: await entriesOf(root, PROBLEMS, 'PROBLEMS'),
+    problems: await entriesOf(root, PROBLEMS, 'PROBLEMS', await parse(root, REASONS)),
     database: await entriesOf(root, DATABASE, 'DQLITE_ERRORS'),
     events: (await exportsOf(await parse(root, EVENTS))).WARNING_EVENTS,
   };
 }
 
 /** Entries that are spread in from another catalog are skipped. */
-async function entriesOf(root, path, constant) {
+async function entriesOf(root, path, constant, ...imported) {
   const file = await parse(root, path);
-  const values = (await exportsOf(file))[constant];
+  const values = (await exportsOf(...imported, file))[constant];
   return constantOf(file, constant)
     .properties.filter(ts.isPropertyAssignment)
     .map((property) => {

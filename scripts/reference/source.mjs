@@ -45,10 +45,14 @@ export function constantOf(file, name) {
   throw new Error(`${file.fileName} has no constant ${name}`);
 }
 
-/** Evaluates a TypeScript file that imports only types, and returns its exports. */
-export async function exportsOf(file) {
+/** Evaluates TypeScript files as one module, and returns their exports. A file can import values only from earlier ones. */
+export async function exportsOf(...files) {
+  const text = files
+    .flatMap(({ statements }) => statements.filter((it) => !ts.isImportDeclaration(it)))
+    .map((it) => it.getFullText())
+    .join('\n');
   const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
-  const { outputText } = ts.transpileModule(file.text, { compilerOptions });
+  const { outputText } = ts.transpileModule(text, { compilerOptions });
   return import(`data:text/javascript,${encodeURIComponent(outputText)}`);
 }
 
