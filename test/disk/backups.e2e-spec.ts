@@ -101,6 +101,23 @@ describe.runIf(canMount)('the automatic backups', () => {
 });
 
 describe.runIf(canMount)("a backup directory on the database's disk", () => {
+  it("leaves room for the log's segments, which a restarted node has not allocated yet", async () => {
+    // A node allocates them at its first write, such as that of a heartbeat.
+    const [cluster, [disk]] = await formOnSmallDisks([DISK_MIB], { heartbeat: '60s' });
+    const member = cluster.member(1);
+    await addBallast(member, 4);
+    await member.stop();
+    // The segments take 24 MiB, and the reserve 20 MiB.
+    disk.leave(55);
+    member.nextEnvironment.MICROCLUSTER_BACKUP_DIRECTORY = join(member.stateDir, 'backups');
+
+    await member.start();
+
+    await expect.poll(() => member.log(), WAIT).toMatch(/backup-taken|The backup was skipped/);
+    expect(await member.log()).not.toContain('backup-taken');
+    expect(await sql(member, INSERT_MIB)).toMatchObject({ status: 200 });
+  });
+
   it('gets no backup that would stop the writes', async () => {
     const [cluster] = await formOnSmallDisks([DISK_MIB]);
     const member = cluster.member(1);

@@ -32,7 +32,12 @@ export type { Leadership } from './app/leadership/leadership.js';
 export type { LeaderPreference } from './app/leadership/policy.js';
 export type { NodeStorage } from './process/node-storage.js';
 export * as parsers from './process/parse.js';
-export { deletePartialSnapshot, listRaftFiles, snapshotsOf } from './native/raft-files.js';
+export {
+  deletePartialSnapshot,
+  listRaftFiles,
+  segmentsOf,
+  snapshotsOf,
+} from './native/raft-files.js';
 export { fallbackBytes } from './native/fallback-files.js';
 export { damageOf } from './native/damage.js';
 export { rejectLaterFormat } from './native/log-check/later-format.js';

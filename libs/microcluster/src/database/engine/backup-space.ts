@@ -12,13 +12,13 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
+import type { CapacityGuard } from './capacity-guard.js';
+import { SEGMENT_BYTES } from './decide-capacity.js';
 import { enoughFrom, reserveOf, type DiskSpace } from './decide-space.js';
 import { bytesOn, yieldingFiles } from './yielding-files.js';
 
 const MIB = 2 ** 20;
 const DAY_MS = 24 * 3_600_000;
-/** A node allocates a whole segment at once. */
-const SEGMENT_BYTES = 8 * MIB;
 /** The most that the automatic backups take of the file system. */
 const MAX_DISK_SHARE = 1 / 5;
 /** The most that they take of the space that the database can spare. A large write then need not wait for a deletion. */
@@ -37,6 +37,9 @@ export interface Claim extends Disposable {
   /** The bytes of all claims, including this one. */
   readonly total: number;
 }
+
+/** The free bytes that the database needs in addition to the reserve. */
+type DatabaseNeeds = Pick<CapacityGuard, 'neededFree' | 'measureNeededFree'>;
 
 interface BackupFile {
   readonly file: string;
@@ -60,7 +63,7 @@ export class BackupSpace {
   private readonly copies = new Map<FileHandle, AbortController>();
   /** The size of the automatic backups on the database's file system, at the last survey. */
   private competing = 0;
-  private neededFree = (): number => 0;
+  private capacity: DatabaseNeeds | undefined;
 
   constructor(private readonly deps: BackupSpaceDeps) {
     this.automatic = automaticBackupsIn(path.dirname(deps.directory));
@@ -72,9 +75,8 @@ export class BackupSpace {
     await this.trim();
   }
 
-  /** @param read returns the free bytes that the database needs in addition to the reserve */
-  leaveFree(read: () => number): void {
-    this.neededFree = read;
+  leaveRoomFor(capacity: DatabaseNeeds | undefined): void {
+    this.capacity = capacity;
   }
 
   /** Lets concurrent backups check the free space together. Disposing of the claim is idempotent. */
@@ -101,8 +103,7 @@ export class BackupSpace {
 
   /** The bytes that a backup may take in `directory`. Other file systems have no limit, since some shares report no space. */
   async usableIn(directory: string): Promise<number> {
-    if (!(await sharesSpace(directory, this.deps.directory))) return Infinity;
-    return this.usableOf(await readSpace(directory));
+    return this.spareIn(directory, await this.capacity?.measureNeededFree());
   }
 
   /**
@@ -117,13 +118,15 @@ export class BackupSpace {
     write: (makeRoom: (bytes: number) => Promise<void>) => Promise<void>,
   ): Promise<void> {
     const isAutomatic = directory === this.automatic;
-    const room = isAutomatic ? roomIn(await this.survey()) : await this.usableIn(directory);
+    const measure = async (): Promise<Survey> =>
+      this.survey(await this.capacity?.measureNeededFree());
+    const room = isAutomatic ? roomIn(await measure()) : await this.usableIn(directory);
     requireFit(directory, estimate, room);
     using claims = new DisposableStack();
     await write(async (bytes) => {
       const { total } = claims.use(this.claim(bytes));
       if (!isAutomatic) return requireFit(directory, total, await this.usableIn(directory));
-      const survey = await this.survey();
+      const survey = await measure();
       const { files, stored, usable, budget } = survey;
       requireFit(
         directory,
@@ -185,7 +188,7 @@ export class BackupSpace {
     return freed;
   }
 
-  private async survey(): Promise<Survey> {
+  private async survey(needed?: number): Promise<Survey> {
     const { automatic } = this;
     const all: BackupFile[] = [];
     const names = await readdir(automatic).catch(() => undefined);
@@ -204,7 +207,7 @@ export class BackupSpace {
         ...this.copies.keys(),
       ]);
     const before = await measure();
-    const [disk, limit] = [await readSpace(automatic), await this.usableIn(automatic)];
+    const [disk, limit] = [await readSpace(automatic), await this.spareIn(automatic, needed)];
     const stored = sizeOf(all);
     const yielding = Math.max(stored, before, await measure());
     const usable = Math.min(limit, disk.free);
@@ -214,9 +217,14 @@ export class BackupSpace {
     return { files, stored, usable, budget: budgetOf(disk, usable + yielding) };
   }
 
-  private usableOf(disk: DiskSpace): number {
+  private async spareIn(directory: string, needed: number | undefined): Promise<number> {
+    if (!(await sharesSpace(directory, this.deps.directory))) return Infinity;
+    return this.usableOf(await readSpace(directory), needed);
+  }
+
+  private usableOf(disk: DiskSpace, needed = this.capacity?.neededFree ?? 0): number {
     const reserve = enoughFrom(disk, this.deps.minimumFreeBytes);
-    return disk.free - reserve - SEGMENT_BYTES - this.neededFree();
+    return disk.free - reserve - SEGMENT_BYTES - needed;
   }
 }
 

@@ -1,14 +1,22 @@
 /** Reports this member's capacity to its node, and follows the leader's limit (docs/internals/disk-space.md). */
 import type { FileHandle } from 'node:fs/promises';
 import type { SqlExecutor } from '@microcluster/dqlite';
-import type { NodeStorage } from '@microcluster/dqlite/internal';
+import { listRaftFiles, segmentsOf, type NodeStorage } from '@microcluster/dqlite/internal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
 import { performance } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CapacityMeter } from './capacity-meter.js';
 import { readDiskUsage } from './database-size.js';
-import { isRejected, neededFree, newCopyFits, type DiskUsage } from './decide-capacity.js';
+import {
+  isRejected,
+  neededFree,
+  newCopyFits,
+  OPEN_SEGMENT_BYTES,
+  SEGMENT_BYTES,
+  type DiskUsage,
+} from './decide-capacity.js';
 import type { SpaceGuard } from './space-guard.js';
 
 const MIB = 2 ** 20;
@@ -57,6 +65,14 @@ export class CapacityGuard {
   /** The free space that this member needs for its next snapshots and its log, or 0 if that is not known yet. */
   get neededFree(): number {
     return this.usage === undefined ? 0 : neededFree(this.usage, this.meter.raftBytes);
+  }
+
+  /** Like {@link neededFree}, but also right after a start, before the first poll and the first write. */
+  async measureNeededFree(): Promise<number> {
+    if (this.usage === undefined) await this.poll(timeLimit(STATEMENT_TIMEOUT_MS));
+    const segments = segmentsOf(await listRaftFiles(this.deps.directory));
+    const allocated = segments.filter(({ kind }) => kind === 'open').length * SEGMENT_BYTES;
+    return Math.max(this.neededFree, OPEN_SEGMENT_BYTES - allocated);
   }
 
   /** @throws MicroclusterError `DISK_FULL` while the voters have no room even for updates */

@@ -106,7 +106,10 @@ export interface DatabaseRuntime {
   readonly space: WriteGuard;
   /** Whether the voters' disks have room for more data. Absent if this member does not limit it. */
   readonly capacity?:
-    | Pick<CapacityGuard, 'bytes' | 'neededFree' | 'requireRoomForUpdates' | 'countAsReusable'>
+    | Pick<
+        CapacityGuard,
+        'bytes' | 'neededFree' | 'measureNeededFree' | 'requireRoomForUpdates' | 'countAsReusable'
+      >
     | undefined;
   /** The disk space that backups may use. `openRuntime()` adds it. */
   readonly backupSpace?: BackupSpace;

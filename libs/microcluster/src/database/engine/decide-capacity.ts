@@ -7,8 +7,10 @@ const INSERT_MARGIN_BYTES = 4 * MIB;
 const UPDATE_TOLERANCE = 1.1;
 /** The share of the needed space that two snapshots and the log take. The rest is for one large write. */
 const STORED_SHARE = 5 / 7;
-/** A node preallocates three segments. */
-const OPEN_SEGMENT_BYTES = 24 * MIB;
+/** A node allocates a whole segment at once. */
+export const SEGMENT_BYTES = 8 * MIB;
+/** A node preallocates three segments at its first write. */
+export const OPEN_SEGMENT_BYTES = 3 * SEGMENT_BYTES;
 
 /** What the leader reports, in bytes. */
 export interface DiskUsage {

@@ -61,7 +61,7 @@ async function open(
       name === 'dqlite'
         ? await openDqlite(args, options, onRound, guard)
         : openSqlite(args, options, onRound, guard);
-    backups.leaveFree(() => runtime.capacity?.neededFree ?? 0);
+    backups.leaveRoomFor(runtime.capacity);
     return Object.assign(runtime, { backupSpace: backups });
   } catch (error) {
     await guard.close();
