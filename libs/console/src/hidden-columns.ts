@@ -51,7 +51,8 @@ export class HiddenColumns {
     if (entity.columns.some((it) => it !== column && `${alias}_${it.databaseName}` in holder))
       return true;
     const isUsualAlias =
-      alias.length === 1 || isSame(alias, entity.name) || isSame(alias, entity.tableName);
+      alias.length === 1 ||
+      [entity.name, entity.tableName].some((name) => isSame(name.slice(0, alias.length), alias));
     return (
       isUsualAlias &&
       !this.entities.some(({ columns }) => columns.some((it) => it.databaseName === property))

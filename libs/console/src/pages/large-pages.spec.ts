@@ -193,7 +193,15 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       (await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getRawMany()).map(
         (row) => ({ ...row, id: 1 }),
       ),
-      [{ id: 1, name: 'device-1', d_token: 'secret', size: { token: 'secret' } }],
+      [
+        {
+          id: 1,
+          name: 'device-1',
+          d_token: 'secret',
+          dev_token: 'secret',
+          size: { token: 'secret' },
+        },
+      ],
       withSite(await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getMany()),
     ]) {
       list = () => rows;
