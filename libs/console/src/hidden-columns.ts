@@ -45,16 +45,15 @@ export class HiddenColumns {
   private isPropertyOf(column: Column, holder: object, property: string): boolean {
     const { propertyName, databaseName, entityMetadata: entity } = column;
     if (propertyName === property || isSame(databaseName, property)) return true;
-    if (!property.endsWith(`_${databaseName}`)) return false;
-    // `getRawMany()` puts an alias before the name of each column, but `has_password` is no such name.
-    const alias = property.slice(0, -databaseName.length - 1);
+    // `getRawMany()` puts an alias before the name of each column.
+    const suffix = `_${databaseName}`;
+    if (!isSame(property.slice(-suffix.length), suffix)) return false;
+    const alias = property.slice(0, -suffix.length);
     if (entity.columns.some((it) => it !== column && `${alias}_${it.databaseName}` in holder))
       return true;
-    const isUsualAlias =
-      alias.length === 1 ||
-      [entity.name, entity.tableName].some((name) => isSame(name.slice(0, alias.length), alias));
+    // `has_password` only says whether there is a value, and `public_key` may be a column itself.
     return (
-      isUsualAlias &&
+      alias !== 'has' &&
       !this.entities.some(({ columns }) => columns.some((it) => it.databaseName === property))
     );
   }

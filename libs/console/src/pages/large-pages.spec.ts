@@ -16,6 +16,10 @@ const Site = new EntitySchema({
     signingKey: { type: 'text', name: 'signing_key', select: false },
   },
 });
+const Client = new EntitySchema({
+  name: 'clients',
+  columns: { public_token: { type: 'text', primary: true } },
+});
 const Device = new EntitySchema({
   name: 'devices',
   columns: {
@@ -35,6 +39,7 @@ const Device = new EntitySchema({
   relations: { site: { type: 'many-to-one', target: 'sites' } },
 });
 const SCHEMA = [
+  'CREATE TABLE clients (public_token TEXT PRIMARY KEY)',
   `CREATE TABLE sites (id INTEGER PRIMARY KEY, twice AS (id * 2), signing_key TEXT, start AS (substr(signing_key, 1, 6)),
      thrice AS (id * 3 + length('signing_key)') - 12) STORED, upper_start AS (upper(start)) STORED)`,
   `INSERT INTO sites VALUES (1, 'secret-key')`,
@@ -92,7 +97,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
     const root = MicroclusterModule.forRoot({
       stateDir: 'unused',
       version: '1.0.0',
-      entities: [Site, Device],
+      entities: [Site, Client, Device],
       migrations: [createTables],
       typeorm: portedFrom ? { portedFrom } : {},
     });
@@ -198,7 +203,8 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
           id: 1,
           name: 'device-1',
           d_token: 'secret',
-          dev_token: 'secret',
+          owner_token: 'secret',
+          Device__site_SIGNING_KEY: 'secret',
           size: { token: 'secret' },
         },
       ],
@@ -212,7 +218,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       }
     }
 
-    list = () => [{ id: 1, has_token: true }];
+    list = () => [{ id: 1, has_token: true, public_token: 'public' }];
     expect(await exported('pages/plain/export?')).toEqual(list());
 
     list = () => ({ repository });
