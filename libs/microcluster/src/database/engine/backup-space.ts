@@ -23,6 +23,7 @@ const DAY_MS = 24 * 3_600_000;
 const MAX_DISK_SHARE = 1 / 5;
 /** The most that they take of the space that the database can spare. A large write then need not wait for a deletion. */
 const MAX_SPARE_SHARE = 1 / 2;
+const MEASURE_ATTEMPTS = 5;
 const BACKUP_NAME = /^backup-.+\.mcb$/;
 
 export interface BackupSpaceDeps {
@@ -39,7 +40,7 @@ export interface Claim extends Disposable {
 }
 
 /** The free bytes that the database needs in addition to the reserve. */
-type DatabaseNeeds = Pick<CapacityGuard, 'neededFree' | 'measureNeededFree'>;
+type DatabaseNeeds = Pick<CapacityGuard, 'neededFree' | 'loadLimit' | 'measureNeededFree'>;
 
 interface BackupFile {
   readonly file: string;
@@ -103,7 +104,8 @@ export class BackupSpace {
 
   /** The bytes that a backup may take in `directory`. Other file systems have no limit, since some shares report no space. */
   async usableIn(directory: string): Promise<number> {
-    return this.spareIn(directory, await this.capacity?.measureNeededFree());
+    await this.capacity?.loadLimit();
+    return this.spareIn(directory);
   }
 
   /**
@@ -118,15 +120,14 @@ export class BackupSpace {
     write: (makeRoom: (bytes: number) => Promise<void>) => Promise<void>,
   ): Promise<void> {
     const isAutomatic = directory === this.automatic;
-    const measure = async (): Promise<Survey> =>
-      this.survey(await this.capacity?.measureNeededFree());
-    const room = isAutomatic ? roomIn(await measure()) : await this.usableIn(directory);
+    await this.capacity?.loadLimit();
+    const room = isAutomatic ? roomIn(await this.survey()) : await this.usableIn(directory);
     requireFit(directory, estimate, room);
     using claims = new DisposableStack();
     await write(async (bytes) => {
       const { total } = claims.use(this.claim(bytes));
       if (!isAutomatic) return requireFit(directory, total, await this.usableIn(directory));
-      const survey = await measure();
+      const survey = await this.survey();
       const { files, stored, usable, budget } = survey;
       requireFit(
         directory,
@@ -164,7 +165,8 @@ export class BackupSpace {
 
   private async trim(): Promise<number> {
     try {
-      const { files, stored, usable, budget } = await this.survey();
+      // Delete only for a need that the last sample has found too, because deleted files free their space late.
+      const { files, stored, usable, budget } = await this.survey(this.capacity?.neededFree);
       // The newest backup yields only when writes would otherwise stop.
       const excess = Math.min(stored - budget, sizeOf(files.slice(0, -1)));
       return await this.deleteOldest(files, Math.max(excess, -usable));
@@ -188,7 +190,7 @@ export class BackupSpace {
     return freed;
   }
 
-  private async survey(needed?: number): Promise<Survey> {
+  private async survey(maxNeeded?: number): Promise<Survey> {
     const { automatic } = this;
     const all: BackupFile[] = [];
     const names = await readdir(automatic).catch(() => undefined);
@@ -207,7 +209,7 @@ export class BackupSpace {
         ...this.copies.keys(),
       ]);
     const before = await measure();
-    const [disk, limit] = [await readSpace(automatic), await this.spareIn(automatic, needed)];
+    const [disk, limit] = [await readSpace(automatic), await this.spareIn(automatic, maxNeeded)];
     const stored = sizeOf(all);
     const yielding = Math.max(stored, before, await measure());
     const usable = Math.min(limit, disk.free);
@@ -217,9 +219,16 @@ export class BackupSpace {
     return { files, stored, usable, budget: budgetOf(disk, usable + yielding) };
   }
 
-  private async spareIn(directory: string, needed: number | undefined): Promise<number> {
+  private async spareIn(directory: string, maxNeeded = Infinity): Promise<number> {
     if (!(await sharesSpace(directory, this.deps.directory))) return Infinity;
-    return this.usableOf(await readSpace(directory), needed);
+    const measure = async (): Promise<number> => (await this.capacity?.measureNeededFree()) ?? 0;
+    // A Raft file that changes between the two kinds of measurement would count twice, or not at all.
+    for (let attempt = 1, before = await measure(); ; attempt += 1) {
+      const [disk, after] = [await readSpace(directory), await measure()];
+      if (Math.abs(before - after) < MIB || attempt === MEASURE_ATTEMPTS)
+        return this.usableOf(disk, Math.min(Math.max(before, after), maxNeeded));
+      before = after;
+    }
   }
 
   private usableOf(disk: DiskSpace, needed = this.capacity?.neededFree ?? 0): number {

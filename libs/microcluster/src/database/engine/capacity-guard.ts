@@ -1,5 +1,6 @@
 /** Reports this member's capacity to its node, and follows the leader's limit (docs/internals/disk-space.md). */
 import type { FileHandle } from 'node:fs/promises';
+import path from 'node:path';
 import type { SqlExecutor } from '@microcluster/dqlite';
 import { listRaftFiles, segmentsOf, type NodeStorage } from '@microcluster/dqlite/internal';
 import { BackgroundLoop } from '@microcluster/dqlite/internal/background-loop';
@@ -18,6 +19,7 @@ import {
   type DiskUsage,
 } from './decide-capacity.js';
 import type { SpaceGuard } from './space-guard.js';
+import { bytesOn } from './yielding-files.js';
 
 const MIB = 2 ** 20;
 /** The interval grows with the room that is left, so that an idle member rarely queries the leader. */
@@ -64,15 +66,25 @@ export class CapacityGuard {
 
   /** The free space that this member needs for its next snapshots and its log, or 0 if that is not known yet. */
   get neededFree(): number {
-    return this.usage === undefined ? 0 : neededFree(this.usage, this.meter.raftBytes);
+    return this.neededBeside(this.meter.raftBytes);
   }
 
-  /** Like {@link neededFree}, but also right after a start, before the first poll and the first write. */
-  async measureNeededFree(): Promise<number> {
+  /** Asks the leader for its limit, if no poll has succeeded yet. Never rejects. */
+  async loadLimit(): Promise<void> {
     if (this.usage === undefined) await this.poll(timeLimit(STATEMENT_TIMEOUT_MS));
-    const segments = segmentsOf(await listRaftFiles(this.deps.directory));
-    const allocated = segments.filter(({ kind }) => kind === 'open').length * SEGMENT_BYTES;
-    return Math.max(this.neededFree, OPEN_SEGMENT_BYTES - allocated);
+  }
+
+  /** Like {@link neededFree}, but for the current files, and with the segments that the first write allocates. */
+  async measureNeededFree(): Promise<number> {
+    const { directory } = this.deps;
+    const names = await listRaftFiles(directory);
+    const bytes = await bytesOn(
+      directory,
+      names.map((name) => path.join(directory, name)),
+    );
+    const allocated =
+      segmentsOf(names).filter(({ kind }) => kind === 'open').length * SEGMENT_BYTES;
+    return Math.max(this.neededBeside(bytes), OPEN_SEGMENT_BYTES - allocated);
   }
 
   /** @throws MicroclusterError `DISK_FULL` while the voters have no room even for updates */
@@ -95,6 +107,10 @@ export class CapacityGuard {
   /** Idempotent. */
   async close(): Promise<void> {
     await Promise.all([this.loop.stop(), this.meter.close()]);
+  }
+
+  private neededBeside(raftBytes: number): number {
+    return this.usage === undefined ? 0 : neededFree(this.usage, raftBytes);
   }
 
   private async poll(signal: AbortSignal): Promise<number> {

@@ -108,7 +108,12 @@ export interface DatabaseRuntime {
   readonly capacity?:
     | Pick<
         CapacityGuard,
-        'bytes' | 'neededFree' | 'measureNeededFree' | 'requireRoomForUpdates' | 'countAsReusable'
+        | 'bytes'
+        | 'neededFree'
+        | 'loadLimit'
+        | 'measureNeededFree'
+        | 'requireRoomForUpdates'
+        | 'countAsReusable'
       >
     | undefined;
   /** The disk space that backups may use. `openRuntime()` adds it. */

@@ -1,0 +1,86 @@
+import { writeFileSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { readSpace } from '@microcluster/dqlite/internal/file-system';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { canMount, SmallDisk } from '../../../../dqlite/src/native/small-disk.fixture.js';
+import { silentLogger as logger } from '../../settings/settings.fixture.js';
+import { automaticBackupsIn, BackupSpace } from './backup-space.js';
+import { CapacityGuard } from './capacity-guard.js';
+
+const MIB = 2 ** 20;
+
+/** A member on a disk of 128 MiB, whose leader needs `neededMiB`, and whose meter has taken no further sample. */
+async function member(neededMiB: number) {
+  const root = await mkdtemp(path.join(tmpdir(), 'backup-space-'));
+  onTestFinished(() => rm(root, { recursive: true }));
+  const disk = new SmallDisk(root, 128);
+  onTestFinished(() => disk[Symbol.dispose]());
+  const [directory, automatic] = [path.join(root, 'database'), automaticBackupsIn(root)];
+  for (const folder of [directory, automatic]) await mkdir(folder);
+  const run = vi.fn<() => Promise<unknown>>(async () => ({
+    rows: [[`${neededMiB * MIB} ${128 * MIB}`]],
+  }));
+  run.mockRejectedValueOnce(new Error('There is no leader yet'));
+  const capacity = new CapacityGuard({
+    directory,
+    sql: { run },
+    storage: { setCapacity: async () => undefined },
+    isNodeStopped: () => false,
+    logger,
+  });
+  await expect.poll(() => run).toHaveBeenCalled();
+  await capacity.close();
+  const space = new BackupSpace({ directory, minimumFreeBytes: 0, logger });
+  space.leaveRoomFor(capacity);
+  const add = (folder, name, mib) =>
+    writeFileSync(path.join(folder, name), Buffer.alloc(mib * MIB));
+  return { directory, automatic, capacity, space, add };
+}
+
+describe.runIf(canMount)('the spare space', () => {
+  it("excludes the leader's limit, although no poll has succeeded yet", async () => {
+    const [first, second] = [await member(80), await member(120)];
+
+    expect((await first.space.usableIn(first.automatic)) / MIB).toBeLessThanOrEqual(128 - 80);
+    await expect(second.space.store(second.automatic, MIB, async () => {})).rejects.toThrow(
+      'The backup was skipped',
+    );
+  });
+
+  it('does not shrink if the node allocates its segments during the measurement', async () => {
+    const { space, capacity, directory, automatic, add } = await member(80);
+    const before = await space.usableIn(automatic);
+    const measure = capacity.measureNeededFree.bind(capacity);
+    vi.spyOn(capacity, 'measureNeededFree').mockImplementationOnce(async () => {
+      const needed = await measure();
+      for (const number of [1, 2, 3]) add(directory, `open-${number}`, 8);
+      return needed;
+    });
+
+    expect(await space.usableIn(automatic)).toBe(before);
+  });
+
+  it('keeps the automatic backups when a snapshot takes the space that was left for it', async () => {
+    const { space, directory, automatic, add } = await member(64);
+    const names = ['backup-2020-01-01.mcb', 'backup-2020-01-02.mcb'];
+    for (const name of names) add(automatic, name, 6);
+    await space.store(automatic, 0, (makeRoom) => makeRoom(0));
+
+    add(directory, 'snapshot-1-2-3', 32);
+    await space.reclaim(await readSpace(directory));
+
+    expect(await readdir(automatic)).toEqual(names);
+  });
+
+  it('keeps the only backup for segments that a node without a leader does not allocate', async () => {
+    const { space, directory, automatic, add } = await member(64);
+    add(automatic, 'backup-2020-01-01.mcb', 12);
+    add(directory, 'other', 96);
+
+    await space.open();
+
+    expect(await readdir(automatic)).toHaveLength(1);
+  });
+});
