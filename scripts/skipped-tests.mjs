@@ -21,25 +21,35 @@ export const ALLOWED_SKIPS = [
     reason: 'only a node in a child process takes over sockets',
   },
   {
-    file: 'libs/dqlite/test/typeorm-contract/crud.spec.ts',
-    name: "on 'sqlite' rejects RETURNING",
-    reason: 'the embedded engine always has RETURNING',
-  },
-  {
     file: 'libs/microcluster/src/database/engine/engines.spec.ts',
-    name: "on 'sqlite' formats cells by their declared types",
+    name: 'on sqlite formats cells by their declared types',
     reason: 'only dqlite converts values by their declared types',
   },
   {
     file: 'libs/dqlite/test/typeorm-contract/ported-functions.spec.ts',
-    name: "on 'sqlite'",
+    name: 'on sqlite',
     reason: "they test the pinned engine's SQLite",
   },
   {
     file: 'libs/dqlite/test/typeorm-contract/ported-stored-calls.spec.ts',
-    name: "on 'sqlite'",
+    name: 'on sqlite',
     reason: "they test the pinned engine's SQLite",
   },
+  {
+    file: 'libs/microcluster/src/database/sql/sql-results.spec.ts',
+    name: 'on sqlite for Go clients refuse a value',
+    reason: 'only dqlite converts values by their declared types',
+  },
+  {
+    file: 'libs/microcluster/src/http/routing/rejections.spec.ts',
+    name: 'serves a gateway below the path of a public one',
+    reason: "only older versions of Nest's adapter allow nested gateways",
+  },
+  ...['takes as many round trips', 'waits only once'].map((name) => ({
+    file: 'libs/dqlite/test/typeorm-contract/stopped-sequences.spec.ts',
+    name,
+    reason: 'only the pinned engine checks expectations itself',
+  })),
 ];
 
 const RAN_ELSEWHERE = 'it has run in another step';
