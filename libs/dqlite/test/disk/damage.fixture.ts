@@ -1,6 +1,6 @@
 /** Finds and damages the Raft files of a node. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { raftCrc } from '../../src/native/raft-crc.js';
 
 export const CLOSED = /^\d+-\d+$/;
@@ -30,10 +30,14 @@ export function editFile(file: string, change: (bytes: Buffer) => unknown): stri
   return file;
 }
 
-/** @param at an offset, or a text whose first occurrence changes. Default: the middle of the file. */
+/**
+ * @param at an offset, or a text whose first occurrence changes. Default: the middle of the file, or the checksum of a
+ *   snapshot, whose compressed data can decode to the same bytes after a change.
+ */
 export function flipBit(file: string, at?: number | string): string {
   return editFile(file, (bytes) => {
-    const offset = typeof at === 'string' ? bytes.indexOf(at) : (at ?? bytes.length >> 1);
+    const usual = SNAPSHOT.test(basename(file)) ? bytes.length - 1 : bytes.length >> 1;
+    const offset = typeof at === 'string' ? bytes.indexOf(at) : (at ?? usual);
     bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
   });
 }
