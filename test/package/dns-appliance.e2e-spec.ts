@@ -128,6 +128,9 @@ describe.runIf(canRun)('the DNS example', { timeout: TIMEOUT_MS }, () => {
   beforeAll(async () => {
     project = await Sandbox.empty();
     await buildPackage(project);
+  }, TIMEOUT_MS);
+
+  beforeAll(async () => {
     await inProject(`
         cp -a system original-system
         ${LATER_RELEASES}
