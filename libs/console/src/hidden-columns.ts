@@ -45,16 +45,15 @@ export class HiddenColumns {
   private isPropertyOf(column: Column, holder: object, property: string): boolean {
     const { propertyName, databaseName, entityMetadata: entity } = column;
     if (propertyName === property || isSame(databaseName, property)) return true;
-    // `getRawMany()` puts an alias before the name of each column.
-    const suffix = `_${databaseName}`;
-    if (!isSame(property.slice(-suffix.length), suffix)) return false;
-    const alias = property.slice(0, -suffix.length);
+    if (!isNameOf(property, column)) return false;
+    const alias = property.slice(0, -databaseName.length - 1);
     if (entity.columns.some((it) => it !== column && `${alias}_${it.databaseName}` in holder))
       return true;
     // `has_password` only says whether there is a value, and `public_key` may be a column itself.
+    const isBetterMatch = (it: Column): boolean =>
+      it.databaseName.length > databaseName.length && isNameOf(property, it);
     return (
-      alias !== 'has' &&
-      !this.entities.some(({ columns }) => columns.some((it) => it.databaseName === property))
+      !isSame(alias, 'has') && !this.entities.some(({ columns }) => columns.some(isBetterMatch))
     );
   }
 
@@ -68,6 +67,11 @@ export class HiddenColumns {
       !this.entities.some(({ relations, embeddeds }) => [...relations, ...embeddeds].some(isNamed))
     );
   }
+}
+
+/** `getRawMany()` puts an alias before the name of each column. */
+function isNameOf(property: string, { databaseName }: Column): boolean {
+  return `_${property}`.toLowerCase().endsWith(`_${databaseName}`.toLowerCase());
 }
 
 function isSame(a: string, b: string): boolean {

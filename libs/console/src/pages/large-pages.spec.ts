@@ -218,7 +218,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       }
     }
 
-    list = () => [{ id: 1, has_token: true, public_token: 'public' }];
+    list = () => [{ id: 1, has_token: true, public_token: 'public', c_public_token: 'public' }];
     expect(await exported('pages/plain/export?')).toEqual(list());
 
     list = () => ({ repository });
