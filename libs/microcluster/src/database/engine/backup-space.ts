@@ -127,6 +127,7 @@ export class BackupSpace {
     await write(async (bytes) => {
       const { total } = claims.use(this.claim(bytes));
       if (!isAutomatic) return requireFit(directory, total, await this.usableIn(directory));
+      await this.capacity?.loadLimit();
       const survey = await this.survey();
       const { files, stored, usable, budget } = survey;
       requireFit(
