@@ -226,7 +226,10 @@ describe('damage', () => {
   });
 
   it.each<[string, (directory: string) => string]>([
-    ['the newest snapshot', (d) => flipBit(fileIn(d, SNAPSHOT))],
+    [
+      'the newest snapshot',
+      (d) => editFile(fileIn(d, SNAPSHOT), (bytes) => bytes.fill(0xff, 100, 200)),
+    ],
     [
       "the newest snapshot's checksum",
       (d) => editFile(fileIn(d, SNAPSHOT), (b) => b.fill(0, b.length - 4)),
