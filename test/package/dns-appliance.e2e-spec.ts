@@ -43,9 +43,9 @@ const timer = (name: string) =>
   `printf '[Timer]\\nOnActiveSec=1y\\nUnit=dns-dnsmasq-reload.service\\n[Install]\\nWantedBy=timers.target\\n' > system/usr/lib/systemd/system/${name}.timer`;
 /** 1.1.1 has the same system files. 1.2.0 changes a conffile and adds a timer, which 1.3.0 renames. */
 const LATER_RELEASES = `
-  npm pkg set version=1.1.1; ${DEB}
-  npm pkg set version=1.2.0; ${timer('old')}; echo '# A new default' >> system/etc/dns/dnsmasq.conf; ${DEB} --no-build
-  npm pkg set version=1.3.0; ${timer('new')}; rm system/usr/lib/systemd/system/old.timer; ${DEB} --no-build`;
+  npm pkg set version=1.1.1; ${DEB} --no-check
+  npm pkg set version=1.2.0; ${timer('old')}; echo '# A new default' >> system/etc/dns/dnsmasq.conf; ${DEB} --no-build --no-check
+  npm pkg set version=1.3.0; ${timer('new')}; rm system/usr/lib/systemd/system/old.timer; ${DEB} --no-build --no-check`;
 
 describe.runIf(canRun)('the DNS example', { timeout: TIMEOUT_MS }, () => {
   let project: Sandbox;
@@ -112,7 +112,7 @@ describe.runIf(canRun)('the DNS example', { timeout: TIMEOUT_MS }, () => {
     await machine.powerOn();
   }
 
-  /** @param variables replace the line that makes n3 a witness, on all machines */
+  /** @param variables further lines of the environment file, on all machines */
   async function installMachines(variables = ''): Promise<void> {
     for (const host of hosts.all.slice(0, 3)) {
       const added = variables + (host.name === 'n3' ? 'MICROCLUSTER_WITNESS=1' : '');
