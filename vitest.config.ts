@@ -58,6 +58,7 @@ export default defineConfig({
           exclude: [FUZZ_SPECS, INTEGRATION_SPECS, '**/node_modules/**'],
           // Test files share a process and its modules, so each must restore any global state.
           isolate: false,
+          setupFiles: ['test/support/cancel-timers.ts'],
           testTimeout: 3 * WAIT_TIMEOUT_MS,
           hookTimeout: 3 * WAIT_TIMEOUT_MS,
         },

@@ -42,6 +42,7 @@ export class TestApplication implements AsyncDisposable {
       await created.app.init();
       return created;
     } catch (error) {
+      await created.app.close().catch(() => undefined);
       await created.removeFiles();
       throw error;
     }
