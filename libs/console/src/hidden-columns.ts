@@ -6,6 +6,9 @@ type Column = EntityMetadata['columns'][number];
 /** Decides which properties of an application's rows are shown. */
 export type HiddenProperties = Pick<HiddenColumns, 'hasProperty'>;
 
+/** The entity of each row that the console has loaded itself. The rows of an `EntitySchema` have no class. */
+export const ENTITY_OF = new WeakMap<object, EntityMetadata>();
+
 export class HiddenColumns {
   private readonly columns: readonly Column[];
 
@@ -36,25 +39,11 @@ export class HiddenColumns {
    * @param within the row's property that contains `holder`
    */
   hasProperty(holder: object, property: string, within?: string): boolean {
-    if (!this.columns.some((column) => this.isPropertyOf(column, holder, property))) return false;
-    const entity = this.entities.find(({ target }) => target === holder.constructor);
+    if (!this.columns.some((column) => isNameOf(property, column))) return false;
+    const entity =
+      this.entities.find(({ target }) => target === holder.constructor) ?? ENTITY_OF.get(holder);
     if (entity === undefined) return within === undefined || !this.isJson(within);
     return entity.columns.find((column) => column.propertyPath === property)?.isSelect !== true;
-  }
-
-  private isPropertyOf(column: Column, holder: object, property: string): boolean {
-    const { propertyName, databaseName, entityMetadata: entity } = column;
-    if (propertyName === property || isSame(databaseName, property)) return true;
-    if (!isNameOf(property, column)) return false;
-    const alias = property.slice(0, -databaseName.length - 1);
-    if (entity.columns.some((it) => it !== column && `${alias}_${it.databaseName}` in holder))
-      return true;
-    // `has_password` only says whether there is a value, and `public_key` may be a column itself.
-    const isBetterMatch = (it: Column): boolean =>
-      it.databaseName.length > databaseName.length && isNameOf(property, it);
-    return (
-      !isSame(alias, 'has') && !this.entities.some(({ columns }) => columns.some(isBetterMatch))
-    );
   }
 
   /** Whether a property has a column's parsed value, and so cannot have a related or embedded entity. */
@@ -69,8 +58,10 @@ export class HiddenColumns {
   }
 }
 
-/** `getRawMany()` puts an alias before the name of each column. */
-function isNameOf(property: string, { databaseName }: Column): boolean {
+/** `getRawMany()` can put any alias before the name of a column. `has_password` only says whether there is a value. */
+function isNameOf(property: string, { propertyName, databaseName }: Column): boolean {
+  if (property === propertyName) return true;
+  if (isSame(property, `has_${databaseName}`)) return false;
   return `_${property}`.toLowerCase().endsWith(`_${databaseName}`.toLowerCase());
 }
 

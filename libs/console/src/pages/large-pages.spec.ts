@@ -18,7 +18,7 @@ const Site = new EntitySchema({
 });
 const Client = new EntitySchema({
   name: 'clients',
-  columns: { public_token: { type: 'text', primary: true } },
+  columns: { id: { type: 'integer', primary: true }, public_token: { type: 'text' } },
 });
 const Device = new EntitySchema({
   name: 'devices',
@@ -39,7 +39,8 @@ const Device = new EntitySchema({
   relations: { site: { type: 'many-to-one', target: 'sites' } },
 });
 const SCHEMA = [
-  'CREATE TABLE clients (public_token TEXT PRIMARY KEY)',
+  'CREATE TABLE clients (id INTEGER PRIMARY KEY, public_token TEXT)',
+  `INSERT INTO clients VALUES (1, 'public')`,
   `CREATE TABLE sites (id INTEGER PRIMARY KEY, twice AS (id * 2), signing_key TEXT, start AS (substr(signing_key, 1, 6)),
      thrice AS (id * 3 + length('signing_key)') - 12) STORED, upper_start AS (upper(start)) STORED)`,
   `INSERT INTO sites VALUES (1, 'secret-key')`,
@@ -198,6 +199,11 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       (await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getRawMany()).map(
         (row) => ({ ...row, id: 1 }),
       ),
+      await repository
+        .createQueryBuilder('public')
+        .select(['public.id AS id', 'public.name AS name', 'public.token'])
+        .limit(1)
+        .getRawMany(),
       [
         {
           id: 1,
@@ -218,8 +224,12 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
       }
     }
 
-    list = () => [{ id: 1, has_token: true, public_token: 'public', c_public_token: 'public' }];
+    list = () => [{ id: 1, has_token: true }];
     expect(await exported('pages/plain/export?')).toEqual(list());
+
+    list = () => ({ repository: database.getRepository(Client) });
+    expect(await exported('pages/plain/export?')).toEqual([{ id: 1, public_token: 'public' }]);
+    expect((await get('pages/plain/details?key=1')).cells).toEqual([1, 'public']);
 
     list = () => ({ repository });
     expect((await get('pages/tokens')).rows[0].cells).toEqual([1, 'secret-1']);
