@@ -13,7 +13,7 @@ import type { EventLogger } from '../../errors/log-events.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import type { CapacityGuard } from './capacity-guard.js';
-import { SEGMENT_BYTES } from './decide-capacity.js';
+import { OPEN_SEGMENT_BYTES, SEGMENT_BYTES } from './decide-capacity.js';
 import { enoughFrom, reserveOf, type DiskSpace } from './decide-space.js';
 import { bytesOn, yieldingFiles } from './yielding-files.js';
 
@@ -129,11 +129,11 @@ export class BackupSpace {
       if (!isAutomatic) return requireFit(directory, total, await this.usableIn(directory));
       await this.capacity?.loadLimit();
       const survey = await this.survey();
-      const { files, stored, usable, budget } = survey;
-      requireFit(
-        directory,
-        bytes,
-        Math.min(roomIn(survey), usable + sizeOf(files) - (total - bytes)),
+      const unclaimed = survey.usable + sizeOf(survey.files) - (total - bytes);
+      requireFit(directory, bytes, Math.min(roomIn(survey), unclaimed));
+      // As in `trim()`, but a new backup must also leave room for the segments of the first write.
+      const { files, stored, usable, budget } = await this.survey(
+        Math.max(this.capacity?.neededFree ?? 0, OPEN_SEGMENT_BYTES),
       );
       await this.deleteOldest(files, Math.max(stored + bytes - budget, total - usable));
     });
