@@ -6,8 +6,16 @@ type Column = EntityMetadata['columns'][number];
 /** Decides which properties of an application's rows are shown. */
 export type HiddenProperties = Pick<HiddenColumns, 'hasProperty'>;
 
-/** The entity of each row that the console has loaded itself. The rows of an `EntitySchema` have no class. */
-export const ENTITY_OF = new WeakMap<object, EntityMetadata>();
+/** The property of a row that contains a nested object. */
+interface Place {
+  readonly row: object;
+  readonly property: string;
+}
+
+const FLAGS = new Set<unknown>([true, false, 0, 1, 0n, 1n, null, undefined]);
+
+/** The rows of an `EntitySchema` have no class that identifies their entity. */
+const loaded = new WeakMap<object, EntityMetadata>();
 
 export class HiddenColumns {
   private readonly columns: readonly Column[];
@@ -33,36 +41,46 @@ export class HiddenColumns {
     return this.namesIn(table).some((name) => isSame(name, column));
   }
 
-  /**
-   * A plain object, such as a row of `query()`, can come from any table, so only the property's name decides.
-   *
-   * @param within the row's property that contains `holder`
-   */
-  hasProperty(holder: object, property: string, within?: string): boolean {
-    if (!this.columns.some((column) => isNameOf(property, column))) return false;
-    const entity =
-      this.entities.find(({ target }) => target === holder.constructor) ?? ENTITY_OF.get(holder);
-    if (entity === undefined) return within === undefined || !this.isJson(within);
-    return entity.columns.find((column) => column.propertyPath === property)?.isSelect !== true;
+  /** A plain object, such as a row of `query()`, can come from any table, so only the property's name decides. */
+  hasProperty(holder: object, property: string, within?: Place): boolean {
+    if (!this.columns.some((column) => isNameOf(holder, property, column))) return false;
+    if (this.entityOf(holder) !== undefined)
+      return this.columnAt(holder, property)?.isSelect !== true;
+    return within === undefined || !isParsed(this.columnAt(within.row, within.property));
   }
 
-  /** Whether a property has a column's parsed value, and so cannot have a related or embedded entity. */
-  private isJson(property: string): boolean {
-    const isNamed = (part: { propertyPath: string }): boolean => part.propertyPath === property;
-    const isParsed = ({ type, transformer }: Column): boolean =>
-      String(type).includes('json') || transformer !== undefined;
-    return (
-      this.entities.some(({ columns }) => columns.filter(isNamed).some(isParsed)) &&
-      !this.entities.some(({ relations, embeddeds }) => [...relations, ...embeddeds].some(isNamed))
-    );
+  private entityOf(row: object): EntityMetadata | undefined {
+    return this.entities.find(({ target }) => target === row.constructor) ?? loaded.get(row);
+  }
+
+  private columnAt(row: object, property: string): Column | undefined {
+    return this.entityOf(row)?.columns.find(({ propertyPath }) => propertyPath === property);
   }
 }
 
-/** `getRawMany()` can put any alias before the name of a column. `has_password` only says whether there is a value. */
-function isNameOf(property: string, { propertyName, databaseName }: Column): boolean {
+/** Records the entity of a row that the console has loaded, and those of its related rows. */
+export function rememberEntity(row: unknown, entity: EntityMetadata): void {
+  if (typeof row !== 'object' || row === null || loaded.has(row)) return;
+  loaded.set(row, entity);
+  for (const relation of entity.relations.filter(({ isLazy }) => !isLazy)) {
+    for (const related of [relation.getEntityValue(row)].flat()) {
+      rememberEntity(related, relation.inverseEntityMetadata);
+    }
+  }
+}
+
+/** `getRawMany()` can put any alias before the name of a column. */
+function isNameOf(holder: object, property: string, column: Column): boolean {
+  const { propertyName, databaseName } = column;
   if (property === propertyName) return true;
-  if (isSame(property, `has_${databaseName}`)) return false;
+  // `has_password` only says whether there is a value.
+  if (isSame(property, `has_${databaseName}`)) return !FLAGS.has(Reflect.get(holder, property));
   return `_${property}`.toLowerCase().endsWith(`_${databaseName}`.toLowerCase());
+}
+
+/** Whether a column's value is parsed from what it stores, and so cannot have the columns of other rows. */
+function isParsed(column: Column | undefined): boolean {
+  return String(column?.type).includes('json') || column?.transformer !== undefined;
 }
 
 function isSame(a: string, b: string): boolean {

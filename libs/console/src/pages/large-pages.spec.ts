@@ -36,7 +36,10 @@ const Device = new EntitySchema({
       transformer: { to: (it) => it * 100, from: (it) => it / 100 },
     },
   },
-  relations: { site: { type: 'many-to-one', target: 'sites' } },
+  relations: {
+    site: { type: 'many-to-one', target: 'sites' },
+    client: { type: 'many-to-one', target: 'clients' },
+  },
 });
 const SCHEMA = [
   'CREATE TABLE clients (id INTEGER PRIMARY KEY, public_token TEXT)',
@@ -54,7 +57,7 @@ const SCHEMA = [
   'CREATE VIEW parities AS SELECT id % 2 AS parity FROM sites ORDER BY 1',
   'CREATE VIEW only_keys AS SELECT signing_key FROM renamed, sites',
   `CREATE TABLE devices (id INTEGER PRIMARY KEY, name TEXT, online BOOLEAN, size INTEGER, seen_at DATETIME, token TEXT,
-     siteId INTEGER, settings TEXT DEFAULT '{"token":"public"}', price INTEGER)`,
+     siteId INTEGER, clientId INTEGER DEFAULT 1, settings TEXT DEFAULT '{"token":"public"}', price INTEGER)`,
 ];
 const FILL = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${COUNT})
   INSERT INTO devices (id, name, online, size, seen_at, token, siteId) SELECT i, iif(i = 7, 'Zürich', 'device-' || i), i = 9, iif(i = 11, 1536, 0),
@@ -83,7 +86,7 @@ class Page {
 class NamedPage extends Page {}
 @ConsolePage('Plain')
 class PlainPage extends Page {}
-@ConsolePage('Tokens', { columns: ['id', 'token'] })
+@ConsolePage('Tokens', { columns: ['id', 'token', 'settings.token'] })
 class TokensPage extends Page {}
 
 describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
@@ -183,27 +186,37 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
   });
 
   it("shows a repository's relations and JSON, and does not filter transformed values", async () => {
-    list = () => ({ repository, where: { id: 1 }, relations: { site: true } });
+    list = () => ({ repository, where: { id: 1 }, relations: { site: true, client: true } });
 
     expect(await exported('pages/plain/export?')).toMatchObject([
-      { settings: { token: 'public' }, site: { id: 1 } },
+      { settings: { token: 'public' }, site: { id: 1 }, client: { public_token: 'public' } },
     ]);
     expect(await get('pages/plain?min.price=1')).toContain('There is no column "price"');
   });
 
   it('shows a column with select: false only on a page that names it', async () => {
     const withSite = (rows) => rows.map((row) => ({ ...row, site: { signingKey: 'secret' } }));
+    const tokenWithAlias = (alias) =>
+      repository
+        .createQueryBuilder(alias)
+        .select([`${alias}.id AS id`, `${alias}.name AS name`, `${alias}.token`])
+        .limit(1)
+        .getRawMany();
     for (const rows of [
       { repository, relations: { site: true } },
       await database.query('SELECT devices.*, signing_key FROM devices, sites LIMIT 1'),
       (await repository.createQueryBuilder('d').addSelect('d.token').limit(1).getRawMany()).map(
         (row) => ({ ...row, id: 1 }),
       ),
-      await repository
-        .createQueryBuilder('public')
-        .select(['public.id AS id', 'public.name AS name', 'public.token'])
-        .limit(1)
-        .getRawMany(),
+      await tokenWithAlias('public'),
+      await tokenWithAlias('has'),
+      [
+        {
+          id: 1,
+          name: 'device-1',
+          settings: await database.query('SELECT token FROM devices LIMIT 1'),
+        },
+      ],
       [
         {
           id: 1,
@@ -232,7 +245,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
     expect((await get('pages/plain/details?key=1')).cells).toEqual([1, 'public']);
 
     list = () => ({ repository });
-    expect((await get('pages/tokens')).rows[0].cells).toEqual([1, 'secret-1']);
+    expect((await get('pages/tokens')).rows[0].cells).toEqual([1, 'secret-1', 'public']);
   });
 
   it('hides such a column on the page Data, also in views and generated columns', async () => {

@@ -73,7 +73,7 @@ export class PageRows {
     const source = await this.open({ ...query, offset: 0 }, context);
     const { columns } = source;
     const exported = (row: object, { name, type }: PageColumn): ExportValue =>
-      exportValueOf(valueOf(row, name), type, this.hiddenWithin(name));
+      exportValueOf(valueOf(row, name), type, this.hiddenWithin(row, name));
     const rows = source.all(applicable(query, source));
     async function* values() {
       for await (const row of rows) {
@@ -104,7 +104,7 @@ export class PageRows {
   }
 
   cellOf(row: object, { name, type }: PageColumn, maxLength: number = MAX_CELL_LENGTH): Cell {
-    return cellOf(valueOf(row, name), type, maxLength, this.hiddenWithin(name));
+    return cellOf(valueOf(row, name), type, maxLength, this.hiddenWithin(row, name));
   }
 
   keyOf(row: object): string | null {
@@ -127,8 +127,8 @@ export class PageRows {
     return new InternalServerErrorException(`${this.declaration.className}: ${problem}`);
   }
 
-  private hiddenWithin(column: string): IsHidden {
-    return (holder, property) => this.hidden.hasProperty(holder, property, column);
+  private hiddenWithin(row: object, property: string): IsHidden {
+    return (holder, name) => this.hidden.hasProperty(holder, name, { row, property });
   }
 
   private async open(query: ListQuery, context: ConsoleContext, key?: string): Promise<RowSource> {

@@ -8,7 +8,7 @@ import {
 } from '@microcluster/nest/lists';
 import type { EntityMetadata, ObjectLiteral, SelectQueryBuilder } from 'typeorm';
 import { quoteName } from '../data/catalog.js';
-import { ENTITY_OF } from '../hidden-columns.js';
+import { rememberEntity } from '../hidden-columns.js';
 import { BYTE_UNITS } from '../number-format.js';
 import { describeColumn, MAX_COLUMNS, type Column } from './cells.js';
 import type { ConsoleRepositoryRows } from './decorators.js';
@@ -155,7 +155,7 @@ export class RepositorySource implements RowSource {
       if (this.storedColumn(name)?.isSelect === false) builder.addSelect(`${ALIAS}.${name}`);
     }
     const { raw, entities } = await builder.getRawAndEntities<{ listed_row_number: string }>();
-    for (const entity of entities) ENTITY_OF.set(entity, this.metadata);
+    for (const entity of entities) rememberEntity(entity, this.metadata);
     // A join repeats the rows of an entity. The entities are in the order of their first rows.
     const loaded = [...new Set(raw.map((row) => row.listed_row_number))];
     const byId = new Map(loaded.map((id, at) => [id, entities[at]]));
