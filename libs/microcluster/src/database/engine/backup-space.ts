@@ -128,13 +128,15 @@ export class BackupSpace {
       const { total } = claims.use(this.claim(bytes));
       if (!isAutomatic) return requireFit(directory, total, await this.usableIn(directory));
       await this.capacity?.loadLimit();
-      const survey = await this.survey();
-      const unclaimed = survey.usable + sizeOf(survey.files) - (total - bytes);
-      requireFit(directory, bytes, Math.min(roomIn(survey), unclaimed));
-      // As in `trim()`, but a new backup must also leave room for the segments of the first write.
-      const { files, stored, usable, budget } = await this.survey(
-        Math.max(this.capacity?.neededFree ?? 0, OPEN_SEGMENT_BYTES),
-      );
+      const requireRoom = (survey: Survey): Survey => {
+        const unclaimed = survey.usable + sizeOf(survey.files) - (total - bytes);
+        requireFit(directory, bytes, Math.min(roomIn(survey), unclaimed));
+        return survey;
+      };
+      requireRoom(await this.survey());
+      // Delete only for a need that the last sample has found too, or for the segments of the first write.
+      const maxNeeded = Math.max(this.capacity?.neededFree ?? 0, OPEN_SEGMENT_BYTES);
+      const { files, stored, usable, budget } = requireRoom(await this.survey(maxNeeded));
       await this.deleteOldest(files, Math.max(stored + bytes - budget, total - usable));
     });
     if (isAutomatic) await this.survey();
