@@ -32,6 +32,6 @@ export const CI_TOOLS = {
   'go-microcluster': goMicrocluster,
   'npm-11': fromNpm('npm@11.21.3', 'npm-11'),
   'npm-12': fromNpm('npm@12.2.3', 'npm-12'),
-  pnpm: fromNpm('pnpm@12.31.0', 'pnpm'),
+  pnpm: fromNpm('pnpm@12.32.0', 'pnpm'),
   verdaccio: fromNpm('verdaccio@6.10.4', 'verdaccio'),
 };

@@ -144,7 +144,7 @@ describe('another project', () => {
       const [install] = await blocksBelow('docs/install.md', '## pnpm');
       const { code, output } = await project.inNewFolder(`
       PATH="${PNPM?.PATH}"
-      pnpm init
+      pnpm init --no-init-package-manager
       echo 'hoist: false' > pnpm-workspace.yaml
       ${install.text.replace('/tmp/microcluster', project.packages)}
       pnpm add --allow-build=@scarf/scarf @nestjs/terminus @nestjs/swagger
