@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freeAddress } from '@microcluster/dqlite/free-address';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { ciTool } from '../support/ci-tool.js';
@@ -336,7 +336,7 @@ describe.skipIf(!weed || !age)('Backups', () => {
     );
     const env = {
       MICROCLUSTER_BACKUP_DIRECTORY: folder,
-      MICROCLUSTER_BACKUP_RECIPIENTS: await identityToRecipient(await generateIdentity()),
+      MICROCLUSTER_BACKUP_RECIPIENTS: await identityToRecipient(await generateX25519Identity()),
       MICROCLUSTER_BACKUP_S3_URL: 's3://backups/denied',
       MICROCLUSTER_BACKUP_S3_ENDPOINT: server.endpoint,
       MICROCLUSTER_BACKUP_S3_CREDENTIALS_FILE: join(directory, 'credentials'),

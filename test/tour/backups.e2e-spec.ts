@@ -4,7 +4,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
@@ -92,7 +92,7 @@ it.each([
 
 it('stores the settings for all members, and reveals the access key nowhere', async () => {
   const s3 = { url: 's3://backups/notes', endpoint: `http://127.0.0.1:${s3Server.address().port}` };
-  const recipients = [await identityToRecipient(await generateIdentity())];
+  const recipients = [await identityToRecipient(await generateX25519Identity())];
   await call(c3, 'PATCH', SETTINGS, {
     time: '2:30',
     keep: 2,

@@ -34,12 +34,23 @@ async function open(bytes: Bytes, identities: string | Buffer = key): Promise<Bu
 
 describe('age streams', () => {
   it('are decrypted by the key of each recipient', async () => {
-    const hybrid = await generateHybridIdentity();
-    const encrypt = encryptionFor([recipient, await identityToRecipient(hybrid)]);
-    const both = await buffer(encrypt(chunksOf(PLAIN)));
-    for (const identity of [key, hybrid]) {
-      expect((await open(chunksOf(both), identity)).equals(PLAIN)).toBe(true);
+    for (const generate of [generateX25519Identity, generateHybridIdentity]) {
+      const identities = [await generate(), await generate()];
+      const encrypt = encryptionFor(await Promise.all(identities.map(identityToRecipient)));
+      const both = await buffer(encrypt(chunksOf(PLAIN)));
+      for (const identity of identities) {
+        expect((await open(chunksOf(both), identity)).equals(PLAIN)).toBe(true);
+      }
     }
+  });
+
+  it('are rejected quickly if their header does not end', async () => {
+    async function* endless(): Bytes {
+      yield Buffer.from('age-encryption.org/v1\n-> ');
+      for (let mib = 0; mib < 32; mib += 1) yield Buffer.alloc(2 ** 20, 'a');
+      throw new Error('The header has no limit');
+    }
+    await expect(open(endless())).rejects.toThrow('truncated or modified');
   });
 
   it('read only a little ahead of their consumer', async () => {

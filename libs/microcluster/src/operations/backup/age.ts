@@ -9,8 +9,6 @@ import { invalidBackupError } from './backup-format.js';
 import type { Bytes } from './storage/backup-storage.js';
 
 const MAX_IDENTITY_BYTES = 64 * 1024;
-/** The library reads the header into memory, so a file in which it does not end is rejected here. */
-const MAX_HEADER_BYTES = 16 * 1024 * 1024;
 const CHUNK_BYTES = 256 * 1024;
 const OTHER_KEYS =
   'For a passphrase, an SSH key or a plugin, decrypt the backup with "age --decrypt" first';
@@ -86,17 +84,13 @@ export function withFileKey(hex: string): Decrypter {
  */
 export async function* decrypt(bytes: Bytes, identities: Decrypter, source: string): Bytes {
   let readError: unknown;
-  let headerBudget = MAX_HEADER_BYTES;
   async function* input(): Bytes {
     try {
       for await (const chunk of bytes) {
         // Small chunks let the event loop run, and bound what the cipher queues.
-        for (let at = 0; at < chunk.byteLength && headerBudget > 0; at += CHUNK_BYTES) {
-          const piece = chunk.subarray(at, at + CHUNK_BYTES);
-          headerBudget -= piece.byteLength;
-          yield piece;
+        for (let at = 0; at < chunk.byteLength; at += CHUNK_BYTES) {
+          yield chunk.subarray(at, at + CHUNK_BYTES);
         }
-        if (headerBudget <= 0) return;
       }
     } catch (error) {
       readError = error;
@@ -104,9 +98,7 @@ export async function* decrypt(bytes: Bytes, identities: Decrypter, source: stri
     }
   }
   try {
-    const plaintext = await identities.decrypt(ReadableStream.from(input()));
-    headerBudget = Infinity;
-    yield* plaintext;
+    yield* await identities.decrypt(ReadableStream.from(input()));
   } catch (error) {
     if (readError !== undefined) throw readError;
     if (errorMessage(error).startsWith('no identity matched')) {
