@@ -2,7 +2,7 @@
 import type { ListExport, ListQuery } from '@microcluster/nest/lists';
 import { ConflictException } from '@nestjs/common';
 import type { HiddenProperties } from '../hidden-columns.js';
-import { columnsOf, describeColumn, isRow, MAX_COLUMNS, shorten } from './cells.js';
+import { columnsOf, describeColumn, isRow, MAX_COLUMNS, shorten, valueOf } from './cells.js';
 import type { ActionDeclaration, PageDeclaration } from './declaration.js';
 import type { ConsoleContext, ConsolePageProvider } from './decorators.js';
 import type { Input } from './input.js';
@@ -61,7 +61,8 @@ export class ApplicationPage {
     const added = columnsOf([extra], this.hidden).filter(
       ({ name }) => !own.some((it) => it.name === name),
     );
-    const sourceOf = (name: string) => (Object.hasOwn(extra, name) ? extra : row);
+    const sourceOf = (name: string): object =>
+      Object.hasOwn(extra, name) || valueOf(extra, name) !== undefined ? extra : row;
     const columns = [...own, ...added]
       .slice(0, 2 * MAX_COLUMNS)
       .map((column) => describeColumn(column, [sourceOf(column.name)]));

@@ -87,7 +87,11 @@ class NamedPage extends Page {}
 @ConsolePage('Plain')
 class PlainPage extends Page {}
 @ConsolePage('Tokens', { columns: ['id', 'token', 'settings.token'] })
-class TokensPage extends Page {}
+class TokensPage extends Page {
+  details() {
+    return { settings: { token: 'detail' } };
+  }
+}
 
 describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
   let app;
@@ -246,6 +250,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
 
     list = () => ({ repository });
     expect((await get('pages/tokens')).rows[0].cells).toEqual([1, 'secret-1', 'public']);
+    expect((await get('pages/tokens/details?key=1')).cells).toContain('detail');
   });
 
   it('hides such a column on the page Data, also in views and generated columns', async () => {
