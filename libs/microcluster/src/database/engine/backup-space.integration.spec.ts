@@ -112,6 +112,22 @@ describe.runIf(canMount)('the spare space', () => {
     expect(await readdir(automatic)).toEqual(names);
   });
 
+  it('keeps the older backups if the disk fills just before they would be deleted', async () => {
+    const { space, capacity, automatic } = await member(64);
+    add(automatic, 'backup-2020-01-01.mcb', 5);
+    await capacity.loadLimit();
+    const { neededFree } = capacity;
+    vi.spyOn(capacity, 'neededFree', 'get').mockImplementationOnce(() => {
+      add(path.dirname(automatic), 'other', 60);
+      return neededFree;
+    });
+
+    await expect(space.store(automatic, MIB, (makeRoom) => makeRoom(MIB))).rejects.toThrow(
+      'The backup was skipped',
+    );
+    expect(await readdir(automatic)).toHaveLength(1);
+  });
+
   it('keeps the only backup for segments that a node without a leader does not allocate', async () => {
     const { space, directory, automatic } = await member(64);
     add(automatic, 'backup-2020-01-01.mcb', 12);

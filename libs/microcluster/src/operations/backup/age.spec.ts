@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -41,6 +41,15 @@ describe('age streams', () => {
       for (const identity of identities) {
         expect((await open(chunksOf(both), identity)).equals(PLAIN)).toBe(true);
       }
+    }
+  });
+
+  it('are decrypted if age-encryption 0.3, which version 0.6 uses, has written them', async () => {
+    const file = new URL('legacy/encrypted.fixture.json', import.meta.url);
+    const [classical, postQuantum] = JSON.parse(await readFile(file, 'utf8'));
+    for (const { identity, base64 } of [classical, postQuantum]) {
+      const plain = await open(chunksOf(Buffer.from(base64, 'base64')), identity);
+      expect(String(plain)).toBe('a backup');
     }
   });
 
