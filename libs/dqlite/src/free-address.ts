@@ -4,8 +4,11 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { isSystemError } from './errors/thrown.js';
 
-/** Below the ephemeral port range, so that an outgoing connection cannot take a port before the test uses it. */
-const FIRST_PORT = 10_000;
+/**
+ * Above 10080, the highest port that `fetch()` and browsers block. All ports are below the ephemeral range, so that an
+ * outgoing connection cannot take one before the test uses it.
+ */
+const FIRST_PORT = 10_100;
 /** Each test worker has its own block of ports, so that two workers never get the same port. */
 const WORKERS = 20;
 const PORTS_PER_WORKER = 1_000;
