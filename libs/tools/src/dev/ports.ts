@@ -4,8 +4,11 @@ import { connect, createServer } from 'node:net';
 import { ToolError } from '../tool-error.js';
 
 export const HOST = '127.0.0.1';
-/** Below the range from which Linux assigns ports to outgoing connections, so a port stays free during a restart. */
-const RANDOM_PORTS = { from: 10_000, to: 20_000 };
+/**
+ * Above 10080, the highest port that browsers block. Below the range from which Linux assigns ports to outgoing
+ * connections, so a port stays free during a restart.
+ */
+const RANDOM_PORTS = { from: 10_100, to: 20_000 };
 const ATTEMPTS = 100;
 const CONNECT_TIMEOUT_MS = 1_000;
 
