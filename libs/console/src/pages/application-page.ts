@@ -61,8 +61,12 @@ export class ApplicationPage {
     const added = columnsOf([extra], this.hidden).filter(
       ({ name }) => !own.some((it) => it.name === name),
     );
-    const sourceOf = (name: string): object =>
-      Object.hasOwn(extra, name) || valueOf(extra, name) !== undefined ? extra : row;
+    const sourceOf = (name: string): object => {
+      const isPath = name.includes('.') && valueOf(extra, name) !== undefined;
+      const isNamed = this.declaration.columns !== undefined;
+      const isShown = isNamed || !this.hidden.hasProperty(extra, name);
+      return (Object.hasOwn(extra, name) || isPath) && isShown ? extra : row;
+    };
     const columns = [...own, ...added]
       .slice(0, 2 * MAX_COLUMNS)
       .map((column) => describeColumn(column, [sourceOf(column.name)]));

@@ -71,10 +71,15 @@ const COLUMNS = {
 };
 
 let list;
+let details;
 
 class Page {
   list(query) {
     return list(query);
+  }
+
+  details() {
+    return details;
   }
 
   @ConsoleAction('Revoke')
@@ -87,11 +92,7 @@ class NamedPage extends Page {}
 @ConsolePage('Plain')
 class PlainPage extends Page {}
 @ConsolePage('Tokens', { columns: ['id', 'token', 'settings.token'] })
-class TokensPage extends Page {
-  details() {
-    return { settings: { token: 'detail' } };
-  }
-}
+class TokensPage extends Page {}
 
 describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
   let app;
@@ -119,6 +120,7 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
   });
   afterAll(() => app.close());
   beforeEach(async () => {
+    details = undefined;
     await database.query('DELETE FROM devices');
     await database.query(FILL);
   });
@@ -250,7 +252,26 @@ describe.each([undefined, 'postgres'])('with portedFrom: %s', (portedFrom) => {
 
     list = () => ({ repository });
     expect((await get('pages/tokens')).rows[0].cells).toEqual([1, 'secret-1', 'public']);
+    details = { settings: { token: 'detail' } };
     expect((await get('pages/tokens/details?key=1')).cells).toContain('detail');
+  });
+
+  it("does not replace a row's value with a hidden property of its details", async () => {
+    list = () => ({ repository: database.getRepository(Client) });
+    details = { public_token: 'secret' };
+
+    expect((await get('pages/plain/details?key=1')).cells).toEqual([1, 'public']);
+  });
+
+  it("does not replace a row's value with a getter that its details inherit", async () => {
+    list = () => ({ repository });
+    details = new (class {
+      get name() {
+        return 'partly loaded';
+      }
+    })();
+
+    expect((await get('pages/named/details?key=1')).cells).toContain('device-1');
   });
 
   it('hides such a column on the page Data, also in views and generated columns', async () => {
