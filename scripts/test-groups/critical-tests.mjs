@@ -10,7 +10,7 @@ const services = (...paths) => paths.map((path) => `libs/services/src/${path}`);
 export const REQUIRED_IN_QUICK = [
   'libs/dqlite/src/atomic-file',
   'libs/dqlite/src/client/unknown-outcome.',
-  'libs/dqlite/src/typeorm/retry-calls.',
+  'libs/dqlite/src/typeorm/transactions/retry-calls.',
   ...nest(
     'auth/credentials/',
     'auth/setup/',

@@ -141,6 +141,7 @@ export const GROUPS = {
     files: ['test/ported/'],
     covers: [
       'libs/dqlite/src/engine/',
+      'libs/dqlite/src/sql/',
       'libs/dqlite/src/typeorm/',
       'libs/tools/src/data/',
       ...nest('tooling/data-transfer/', 'tooling/transfer-data.'),

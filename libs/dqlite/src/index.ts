@@ -81,9 +81,9 @@ export type {
 export { SqliteEngine, type SqliteEngineOptions } from './engine/sqlite/sqlite-engine.js';
 export { DqliteEngine, type DqliteEngineOptions } from './engine/dqlite-engine.js';
 export { DqliteDataSource, type DqliteDataSourceOptions } from './typeorm/data-source.js';
-export type { RetryCallOptions } from './typeorm/retry-calls.js';
+export type { RetryCallOptions } from './typeorm/transactions/retry-calls.js';
 export { withSqlOptions } from './typeorm/query-options.js';
-export type { PortedFrom } from './typeorm/ported/ported-from.js';
+export type { PortedFrom } from './typeorm/values/dialect.js';
 export type {
   BatchResult,
   BatchResults,
@@ -91,5 +91,5 @@ export type {
   BatchSqlResult,
   BatchStatement,
   BatchWriteBuilder,
-} from './typeorm/batch-types.js';
-export type { OptimisticWrites } from './typeorm/optimistic/optimistic-transactions.js';
+} from './typeorm/writes/batch-types.js';
+export type { OptimisticWrites } from './typeorm/transactions/optimistic/optimistic-transactions.js';

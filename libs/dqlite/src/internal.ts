@@ -59,10 +59,10 @@ export {
 export { ForwardingConnection, ForwardingEngine } from './engine/forwarding-engine.js';
 export type { Statements } from './engine/forwarding-engine.js';
 export { observeEngine, type TransactionObserver } from './engine/observe-engine.js';
-export * from './client/sql/create-table.js';
-export * from './client/sql/sql-names.js';
-export * from './client/sql/sql-tree.js';
-export { statementHead } from './client/sql/statement-head.js';
+export * from './sql/create-table.js';
+export * from './sql/sql-names.js';
+export * from './sql/sql-tree.js';
+export { statementHead } from './sql/statement-head.js';
 export {
   readReplication,
   storesInTime,
@@ -80,18 +80,18 @@ export { watchLostPeer } from './process/peers/watch-lost-peer.js';
 export {
   optimisticTransactionsOf,
   type OptimisticStats,
-} from './typeorm/optimistic/optimistic-transactions.js';
-export { suggestPortedFrom } from './typeorm/ported/option-checks.js';
-export { shortestSingle } from './typeorm/ported/numbers.js';
-export { portedFrom } from './typeorm/ported/ported-from.js';
+} from './typeorm/transactions/optimistic/optimistic-transactions.js';
+export { suggestPortedFrom } from './typeorm/values/ported/option-checks.js';
+export { shortestSingle } from './typeorm/values/numbers.js';
+export { portedFrom } from './typeorm/values/dialect.js';
 export { disableLocalReads } from './typeorm/compat/schema-query-runner.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
 export { AsyncScopes } from './typeorm/async-scopes.js';
 export { createMetadataTable } from './typeorm/compat/utilities.js';
-export { declaredType, toDate, wasDeclaredAs } from './typeorm/column-types.js';
-export { impliedFormat, storageFormat } from './typeorm/dialects/storage-formats.js';
-export { codecOf } from './typeorm/dialects/values.js';
-export { InvalidValue } from './typeorm/parameters.js';
+export { declaredType, toDate, wasDeclaredAs } from './typeorm/values/column-types.js';
+export { impliedFormat, storageFormat } from './typeorm/values/storage-formats.js';
+export { codecOf } from './typeorm/values/codecs.js';
+export { InvalidValue } from './typeorm/values/parameters.js';
 export { checkReadOptions } from './client/local/read-options.js';
 export { isSqlite3Installed } from './engine/sqlite/binding.js';
 export { PINNED_ENGINE, pinnedEngineFiles } from './native/pinned-engine.js';

@@ -30,7 +30,7 @@ import { BorrowedReads, type BorrowedRead } from './local/borrowed-reads.js';
 import type { LocalPool } from './local/local-pool.js';
 import { localRead, type LocalRead } from './local/read-options.js';
 import type { ConnectionUse, UseOption } from './pool-slots.js';
-import { classify, type Statement } from './sql/statement.js';
+import { classify, type Statement } from '../sql/statement.js';
 
 /** The lease's dependencies on its client. */
 export interface LeaseHost {

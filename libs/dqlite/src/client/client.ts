@@ -39,7 +39,7 @@ import { localRead } from './local/read-options.js';
 import type { Replica } from './local/replica.js';
 import { PoolSlots, type PoolExhaustion, type UseOption } from './pool-slots.js';
 import { PriorityLock } from './priority-lock.js';
-import { classify, classifyAll, type Statement } from './sql/statement.js';
+import { classify, classifyAll, type Statement } from '../sql/statement.js';
 import type { WriteLoad } from './write-load.js';
 
 /** How long running calls may continue after `close()`. */

@@ -4,7 +4,7 @@ import type { DqliteConnection } from './connection/connection.js';
 import { Deadline, type WaitOptions } from './deadline.js';
 import type { LeaderConnector } from './leader/leader-connector.js';
 import { retrying } from './leader/retry.js';
-import { classify, type Statement } from './sql/statement.js';
+import { classify, type Statement } from '../sql/statement.js';
 
 /** `classify` rejects VACUUM, which a session must treat like any other change of the schema. */
 const VACUUM: Statement = { ...classify('REINDEX'), sql: 'VACUUM', sentSql: 'VACUUM' };

@@ -7,7 +7,7 @@ import { FifoLock } from './fifo-lock.js';
 import type { Ticket } from './leader/quorum.js';
 import type { StatementOptions } from './leader/statement-options.js';
 import type { TermCheck } from './leader/term-check.js';
-import type { Statement } from './sql/statement.js';
+import type { Statement } from '../sql/statement.js';
 
 /** One attempt of a statement. */
 export interface LeaseAttempt {

@@ -14,14 +14,14 @@ import type {
   SqlRow,
   TransactionMode,
 } from './engine.js';
-import { BoundStatement } from './rewrites/bound-statement.js';
-import { rewrite, type RewriteContext } from './rewrites/rewrites.js';
+import { BoundStatement } from '../sql/rewrites/bound-statement.js';
+import { rewrite, type RewriteContext } from '../sql/rewrites/rewrites.js';
 import {
   hasConvertedValues,
   isColumnMismatch,
   type StoredColumns,
   StoredValues,
-} from './rewrites/stored-values.js';
+} from '../sql/rewrites/stored-values.js';
 import { checkRunOptions } from './run-options.js';
 
 export interface DqliteEngineOptions {

@@ -1,7 +1,7 @@
 /**
  * An engine wrapper that reports the duration of transactions, for metrics. It does not depend on a metrics library.
  */
-import { classify } from '../client/sql/statement.js';
+import { classify } from '../sql/statement.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
 import type {

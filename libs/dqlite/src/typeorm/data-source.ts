@@ -15,29 +15,29 @@ import { checkReadOptions } from '../client/local/read-options.js';
 import { DqliteError } from '../errors/index.js';
 import { checkIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
-import { runBatch } from './batch.js';
-import { parseBatch } from './batch-input.js';
-import type { BatchResults, BatchStatement } from './batch-types.js';
-import { CachingSelectQueryBuilder } from './compat/caching-select-builder.js';
+import { runBatch } from './writes/batch.js';
+import { parseBatch } from './writes/batch-input.js';
+import type { BatchResults, BatchStatement } from './writes/batch-types.js';
+import { CachingSelectQueryBuilder } from './compat/finds/caching-select-builder.js';
 import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { trackCacheCalls } from './compat/unawaited-operations.js';
 import {
   optimisticTransactionsOf,
   type OptimisticWrites,
-} from './optimistic/optimistic-transactions.js';
+} from './transactions/optimistic/optimistic-transactions.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import {
   checkAllowDifferences,
   checkPortedFrom,
   suggestPortedFrom,
-} from './ported/option-checks.js';
-import type { PortedFrom } from './ported/ported-from.js';
+} from './values/ported/option-checks.js';
+import type { PortedFrom } from './values/dialect.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
-import { retryCalls, type RetryCallOptions } from './retry-calls.js';
-import { IncrementManager } from './exact/increment-manager.js';
-import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
-import { withoutAmbientTransaction, ambientLevel } from './transaction-scope.js';
+import { retryCalls, type RetryCallOptions } from './transactions/retry-calls.js';
+import { IncrementManager } from './writes/increment-manager.js';
+import { afterQueuedWrites } from './transactions/optimistic/after-queued-writes.js';
+import { withoutAmbientTransaction, ambientLevel } from './transactions/transaction-scope.js';
 
 /** TypeORM's common options, with `engine` in place of the type and the connection settings. */
 export interface DqliteDataSourceOptions extends Omit<

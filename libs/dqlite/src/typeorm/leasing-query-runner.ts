@@ -1,7 +1,7 @@
 /** The part of the query runner that acquires a connection from the engine and releases it. */
 import { QueryRunnerAlreadyReleasedError } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
-import { IdleTimeoutConnection } from './idle-timeout-connection.js';
+import { IdleTimeoutConnection } from './transactions/idle-timeout-connection.js';
 import { consistencyOf, currentOptions } from './query-options.js';
 import { TracedEngine } from './traced-engine.js';
 import { RebuildingQueryRunner } from './compat/rebuilding-query-runner.js';

@@ -6,30 +6,30 @@ import {
   EMPTY_RESULT,
   type SqlBatchStatement,
 } from '../client/connection/sequence.js';
-import { classify, type Statement } from '../client/sql/statement.js';
+import { classify, type Statement } from '../sql/statement.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlExecutor, SqlResult, SqlRow } from '../engine/engine.js';
-import { BoundStatement } from '../engine/rewrites/bound-statement.js';
-import { rewrite } from '../engine/rewrites/rewrites.js';
+import { BoundStatement } from '../sql/rewrites/bound-statement.js';
+import { rewrite } from '../sql/rewrites/rewrites.js';
 import { copyParameters } from '../values.js';
 import { errorAfterWrite } from './compat/autocommit.js';
 import { cacheable } from './compat/bigint-json.js';
 import { hasGeneralSubscriber } from './compat/listeners.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import { namedPlaceholdersError } from './compat/utilities.js';
-import type { BuiltQuery, FollowedResult } from './read-back.js';
+import type { BuiltQuery, FollowedResult } from './writes/read-back.js';
 import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
-import type { TransactionLevel } from './transaction-level.js';
-import { portedFrom } from './ported/ported-from.js';
-import { lockOptimisticCaller, outlivedTransaction } from './transaction-scope.js';
+import type { TransactionLevel } from './transactions/transaction-level.js';
+import { portedFrom } from './values/dialect.js';
+import { lockOptimisticCaller, outlivedTransaction } from './transactions/transaction-scope.js';
 import { TracedEngine } from './traced-engine.js';
-import { TransactionalQueryRunner } from './transactional-query-runner.js';
-import { toSqlParameters } from './parameters.js';
+import { TransactionalQueryRunner } from './transactions/transactional-query-runner.js';
+import { toSqlParameters } from './values/parameters.js';
 import { convertRows, copyValues, parameterizedSql } from './compat/display-sql.js';
-import { truncate } from './ported/clear-table.js';
-import { dependsOnSchema, portedQuery } from './ported/sent-query.js';
-import { DEFINITIONS, type Definitions } from './ported/stored-calls.js';
+import { truncate } from './values/ported/clear-table.js';
+import { dependsOnSchema, portedQuery } from './values/ported/sent-query.js';
+import { DEFINITIONS, type Definitions } from './values/ported/stored-calls.js';
 
 /** One statement of a batch. */
 export interface BatchedQuery {

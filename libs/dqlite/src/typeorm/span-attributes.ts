@@ -1,6 +1,6 @@
 /** Describes statements by OpenTelemetry's semantic conventions for databases, without any of their values. Pure. */
-import { isPunctuation, isWord, tokens, type Token } from '../client/sql/sql-tokens.js';
-import { statementHead } from '../client/sql/statement-head.js';
+import { isPunctuation, isWord, tokens, type Token } from '../sql/sql-tokens.js';
+import { statementHead } from '../sql/statement-head.js';
 
 /** Both engines run SQLite. */
 const SYSTEM = 'sqlite';

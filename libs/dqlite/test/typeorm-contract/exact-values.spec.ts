@@ -25,7 +25,7 @@ import {
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { parameterizedSql } from '../../src/typeorm/compat/display-sql.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
-import { formatDecimal } from '../../src/typeorm/ported/decimal.js';
+import { formatDecimal } from '../../src/typeorm/values/decimal.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
 const nullable = true;

@@ -8,7 +8,7 @@ import {
   SelectQueryBuilder,
 } from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { RecordedFind } from '../../src/typeorm/compat/recorded-find.js';
+import { RecordedFind } from '../../src/typeorm/compat/finds/recorded-find.js';
 import { DqliteSelectQueryBuilder } from '../../src/typeorm/compat/select-query-builder.js';
 import { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';

@@ -1,7 +1,7 @@
 /** Contract: with `portedFrom`, a query computes ROUND() and CONCAT() as the stored schema computes the same call. */
 import { EntitySchema, type ObjectLiteral } from 'typeorm';
 import { describe, expect, it } from 'vitest';
-import { correctFunctions } from '../../src/typeorm/ported/functions.js';
+import { correctFunctions } from '../../src/typeorm/values/ported/functions.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
 const money = { type: 'decimal', precision: 12, scale: 2, nullable: true } as const;

@@ -2,9 +2,9 @@
 import { Entity, PrimaryGeneratedColumn } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { isDqliteError } from '../../src/errors/index.js';
-import { InvalidValue } from '../../src/typeorm/parameters.js';
-import type { PortedFrom } from '../../src/typeorm/ported/ported-from.js';
-import { raiseInvalid } from '../../src/typeorm/ported/value-errors.js';
+import { InvalidValue } from '../../src/typeorm/values/parameters.js';
+import type { PortedFrom } from '../../src/typeorm/values/dialect.js';
+import { raiseInvalid } from '../../src/typeorm/values/value-errors.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { seedTables, type Tables, WRITE_ENTITIES } from './ported-writes.fixture.js';
 

@@ -3,7 +3,7 @@ import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { inSpan, recordSpans } from '../../src/spans.fixture.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
-import { TRANSACTION_IDLE_TIMEOUT_MS } from '../../src/typeorm/idle-timeout-connection.js';
+import { TRANSACTION_IDLE_TIMEOUT_MS } from '../../src/typeorm/transactions/idle-timeout-connection.js';
 import { Account, debit, Order, order } from './batch.fixture.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 

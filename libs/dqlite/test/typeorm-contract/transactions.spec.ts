@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { QueryFailedError } from 'typeorm';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
-import { TRANSACTION_IDLE_TIMEOUT_MS } from '../../src/typeorm/idle-timeout-connection.js';
+import { TRANSACTION_IDLE_TIMEOUT_MS } from '../../src/typeorm/transactions/idle-timeout-connection.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Audited, Author, Book, Item, Tag } from './entities.fixture.js';
 

@@ -8,7 +8,7 @@ import type { PreparedWrite } from '../connection/write-batch.js';
 import { Deadline } from '../deadline.js';
 import type { Waiter } from '../fifo-lock.js';
 import type { StatementOptions } from '../leader/statement-options.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import { SLOW_MS } from './slow-statements.js';
 
 /**

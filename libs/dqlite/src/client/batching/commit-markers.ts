@@ -8,7 +8,7 @@ import { encodeRequest } from '../../wire/index.js';
 import type { SqlSession } from '../connection/sql-session.js';
 import type { PreparedWrite } from '../connection/write-batch.js';
 import type { Deadline } from '../deadline.js';
-import { classify, type Statement } from '../sql/statement.js';
+import { classify, type Statement } from '../../sql/statement.js';
 
 /** Rows older than this by the leader's clock are deleted. A row that is deleted too early only makes an outcome unknown. */
 const RETENTION_SECONDS = 30 * 24 * 3600;

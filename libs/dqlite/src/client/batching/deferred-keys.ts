@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { encodeRequest } from '../../wire/index.js';
 import type { Outcome } from '../connection/pipeline.js';
 import type { PreparedWrite } from '../connection/write-batch.js';
-import { classify } from '../sql/statement.js';
+import { classify } from '../../sql/statement.js';
 
 /** A migration can remove the keys. Each further look costs one batch that is rolled back. */
 const REMEMBER_MS = 60_000;

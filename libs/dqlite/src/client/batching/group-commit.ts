@@ -14,7 +14,7 @@ import type { PreparedWrite } from '../connection/write-batch.js';
 import type { Deadline } from '../deadline.js';
 import type { FifoLock } from '../fifo-lock.js';
 import { finalError, isRetryable } from '../leader/retry.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import { Batch, OPERATION, type PendingWrite, type Write, type WriteResult } from './batch.js';
 import { CommitMarkers } from './commit-markers.js';
 import { DeferredKeyFound, DeferredKeys, FIND_DEFERRED_KEY } from './deferred-keys.js';

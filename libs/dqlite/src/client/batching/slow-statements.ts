@@ -1,7 +1,7 @@
 /** Tracks slow statements, so that they are not batched and do not delay other writes. */
 import { performance } from 'node:perf_hooks';
 import type { Receiver } from '../connection/exchanges.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 
 /**
  * With a lower value, a pause of the event loop looks like a slow statement. With a higher value, one statement can

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { isDqliteError, toError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
-import { classify, type Statement } from '../sql/statement.js';
+import { classify, type Statement } from '../../sql/statement.js';
 import type { Channel } from './channel.js';
 import { CLEAN_UP_MS, type ExecResult, type StatementRunner } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';

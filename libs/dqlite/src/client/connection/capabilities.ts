@@ -5,7 +5,7 @@
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import type { Channel } from './channel.js';
 import { requestOne, requestRows } from './exchanges.js';
 import { hasRows } from './server-failure.js';

@@ -1,6 +1,6 @@
 /** Applies `SchemaChecks` and `LastWrite` to the statements of one session. */
 import { Deadline } from '../deadline.js';
-import { classify, type Statement } from '../sql/statement.js';
+import { classify, type Statement } from '../../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
 import { LastWrite } from './last-write.js';
 import type { CheckedConnection } from './checked-connection.js';

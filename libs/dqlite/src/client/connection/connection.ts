@@ -15,7 +15,7 @@ import {
   type Response,
 } from '../../wire/index.js';
 import { Deadline, type WaitOptions } from '../deadline.js';
-import { classify } from '../sql/statement.js';
+import { classify } from '../../sql/statement.js';
 import { Channel } from './channel.js';
 import { checkDatabaseName } from './database-name.js';
 import { requestOne, type QueryResult } from './exchanges.js';

@@ -4,8 +4,8 @@
  */
 import type { SqlParameter } from '../../values.js';
 import type { Deadline } from '../deadline.js';
-import { withWrittenNames } from '../sql/quoted-names.js';
-import type { Statement } from '../sql/statement.js';
+import { withWrittenNames } from '../../sql/quoted-names.js';
+import type { Statement } from '../../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';

@@ -1,12 +1,12 @@
 /** Keeps a schema statement from leaving a definition in which SQLite would read a missing column as a string. */
 import { type DqliteError, isDqliteError } from '../../errors/index.js';
-import { definitionProbes } from '../sql/definition-probes.js';
-import { ambiguousNames, missingColumn, withStrictNames } from '../sql/quoted-names.js';
-import { splitStatements, type StatementText } from '../sql/split-statements.js';
-import { foldName } from '../sql/sql-names.js';
-import { isWord, spelledName } from '../sql/sql-tokens.js';
-import { statementHead } from '../sql/statement-head.js';
-import type { Statement } from '../sql/statement.js';
+import { definitionProbes } from '../../sql/definition-probes.js';
+import { ambiguousNames, missingColumn, withStrictNames } from '../../sql/quoted-names.js';
+import { splitStatements, type StatementText } from '../../sql/split-statements.js';
+import { foldName } from '../../sql/sql-names.js';
+import { isWord, spelledName } from '../../sql/sql-tokens.js';
+import { statementHead } from '../../sql/statement-head.js';
+import type { Statement } from '../../sql/statement.js';
 import type { CheckedConnection } from './checked-connection.js';
 
 /** Reading it also makes SQLite load the schema, if the connection's copy is outdated. */

@@ -8,7 +8,7 @@ import {
   SKIPPED,
 } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
-import { withWrittenNames } from '../sql/quoted-names.js';
+import { withWrittenNames } from '../../sql/quoted-names.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { type Reply, requestAll } from './exchanges.js';

@@ -6,9 +6,9 @@
  * - A transaction that has used `writable_schema` commits only a schema that SQLite can load and that fits the rows.
  */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import { keepsLayout } from '../sql/edited-definitions.js';
-import { quoteAlways } from '../sql/sql-names.js';
-import type { Statement } from '../sql/statement.js';
+import { keepsLayout } from '../../sql/edited-definitions.js';
+import { quoteAlways } from '../../sql/sql-names.js';
+import type { Statement } from '../../sql/statement.js';
 import type { CheckedConnection, Rows } from './checked-connection.js';
 import { withNameChecks } from './name-checks.js';
 

@@ -1,7 +1,7 @@
 /** Encodes sequences, and runs those that do not take part in a group commit. */
 import { toError } from '../../errors/index.js';
 import { Deadline } from '../deadline.js';
-import { classify } from '../sql/statement.js';
+import { classify } from '../../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';

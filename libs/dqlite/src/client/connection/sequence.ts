@@ -1,7 +1,7 @@
 /** A sequence: statements that run atomically, such as a write and a read of its row, or those of `batch()`. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { copyParameters, type SqlParameter, type SqlValue } from '../../values.js';
-import { classify, type Statement } from '../sql/statement.js';
+import { classify, type Statement } from '../../sql/statement.js';
 import type { QueryResult } from './exchanges.js';
 import type { ExecResult } from './statement-runner.js';
 

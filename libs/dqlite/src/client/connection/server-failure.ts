@@ -3,7 +3,7 @@
  * "Error codes").
  */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import { missingColumnHint } from '../sql/quoted-names.js';
+import { missingColumnHint } from '../../sql/quoted-names.js';
 
 /**
  * What a request may have changed if its response is lost.

@@ -5,8 +5,8 @@
 import { DqliteError, isDqliteError, toError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
-import { withWrittenNames } from '../sql/quoted-names.js';
-import { classify, type Statement } from '../sql/statement.js';
+import { withWrittenNames } from '../../sql/quoted-names.js';
+import { classify, type Statement } from '../../sql/statement.js';
 import { BriefTransactions } from './brief-transaction.js';
 import { Capabilities, CHAINS_VERSION } from './capabilities.js';
 import type { Channel } from './channel.js';

@@ -5,7 +5,7 @@
 import { toError } from '../../errors/index.js';
 import { encodeRequest } from '../../wire/index.js';
 import { Deadline } from '../deadline.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestOne } from './exchanges.js';

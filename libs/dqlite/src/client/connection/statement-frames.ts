@@ -3,7 +3,7 @@ import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS, type TupleSchema } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestAll, requestOne, requestRows } from './exchanges.js';

@@ -1,6 +1,6 @@
 /** The client's view of a transaction must match SQLite's. */
 import { describe, expect, it } from 'vitest';
-import { classify } from '../sql/statement.js';
+import { classify } from '../../sql/statement.js';
 import { TransactionState } from './transaction-state.js';
 
 /** A state after the given statements succeeded. */

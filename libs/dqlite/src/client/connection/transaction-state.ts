@@ -1,5 +1,5 @@
 /** Tracks the transaction on a connection. Does no I/O. */
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import type { Effect } from './server-failure.js';
 import { EXCLUSIVE_GRANT, type Grant } from './write-queue.js';
 

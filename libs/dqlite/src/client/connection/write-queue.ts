@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { isDqliteError, toError } from '../../errors/index.js';
 import { BEGIN_FLAG, encodeRequest } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
-import { classify, type Statement } from '../sql/statement.js';
+import { classify, type Statement } from '../../sql/statement.js';
 import type { Channel } from './channel.js';
 import { requestOne } from './exchanges.js';
 

@@ -7,7 +7,7 @@ import type { Deadline } from '../deadline.js';
 import type { FifoLock } from '../fifo-lock.js';
 import type { LocalPool } from '../local/local-pool.js';
 import type { LocalRead } from '../local/read-options.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import type { LeaderConnector } from './leader-connector.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
 import { classifyLostRead } from './lost-reads.js';

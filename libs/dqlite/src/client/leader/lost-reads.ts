@@ -5,7 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { Deadline } from '../deadline.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 
 /** A read that has run for this many milliseconds may have exhausted its leader. Healthy failover takes less. */
 const SUSPICIOUS_MS = 1_000;

@@ -7,7 +7,7 @@ import { FifoLock } from '../fifo-lock.js';
 import { classifyLostRead } from '../leader/lost-reads.js';
 import { isRetryable } from '../leader/retry.js';
 import type { ConnectionUse } from '../pool-slots.js';
-import type { Statement } from '../sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import type { LocalPool } from './local-pool.js';
 import type { LocalRead } from './read-options.js';
 

@@ -1,5 +1,5 @@
 /** Reads integers beyond 2^53 exactly. sqlite3 returns them as rounded numbers. */
-import { quoteAlways } from '../../client/sql/sql-names.js';
+import { quoteAlways } from '../../sql/sql-names.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlRow } from '../engine.js';
 import type { Sqlite3Row } from './binding.js';

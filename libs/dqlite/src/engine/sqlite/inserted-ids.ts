@@ -2,8 +2,8 @@
  * Finds the id of the row that an INSERT has added. SQLite's last rowid keeps its value if the statement adds no row
  * with a rowid, and sqlite3 can neither reset it nor return it exactly beyond 2^53.
  */
-import { quoteAlways } from '../../client/sql/sql-names.js';
-import type { Statement } from '../../client/sql/statement.js';
+import { quoteAlways } from '../../sql/sql-names.js';
+import type { Statement } from '../../sql/statement.js';
 import { isDqliteError } from '../../errors/index.js';
 import type { Sqlite3Row, Sqlite3RunResult } from './binding.js';
 

@@ -1,6 +1,6 @@
 import { atStatement, RowCounter, type Sequence } from '../../client/connection/sequence.js';
 import type { SqlResult } from '../engine.js';
-import { BoundStatement } from '../rewrites/bound-statement.js';
+import { BoundStatement } from '../../sql/rewrites/bound-statement.js';
 
 export type Run = (statement: BoundStatement) => Promise<SqlResult>;
 

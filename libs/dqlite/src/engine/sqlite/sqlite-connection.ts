@@ -14,7 +14,7 @@ import {
 } from '../../client/connection/sequence.js';
 import { Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
-import type { Statement } from '../../client/sql/statement.js';
+import type { Statement } from '../../sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import { copyParameters, type SqlParameter } from '../../values.js';
 import type {
@@ -25,7 +25,7 @@ import type {
   SqlRow,
   TransactionMode,
 } from '../engine.js';
-import { BoundStatement } from '../rewrites/bound-statement.js';
+import { BoundStatement } from '../../sql/rewrites/bound-statement.js';
 import { checkRunOptions } from '../run-options.js';
 import { type Run, runSteps } from './run-steps.js';
 import { failCommit, isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';

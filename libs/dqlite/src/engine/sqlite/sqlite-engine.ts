@@ -6,7 +6,7 @@ import { DEFAULT_DEADLINE_MS, Deadline } from '../../client/deadline.js';
 import type { SqlBatchStatement } from '../../client/index.js';
 import { PoolSlots } from '../../client/pool-slots.js';
 import { NO_BACKLOG, PriorityLock } from '../../client/priority-lock.js';
-import { classify } from '../../client/sql/statement.js';
+import { classify } from '../../sql/statement.js';
 import type { WriteLoad, Writer } from '../../client/write-load.js';
 import { DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';

@@ -1,6 +1,6 @@
 /** Converts sqlite3 errors into the same errors that dqlite reports for the same problem. */
 import { outcomeUnknown } from '../../client/connection/server-failure.js';
-import { missingColumnHint } from '../../client/sql/quoted-names.js';
+import { missingColumnHint } from '../../sql/quoted-names.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Sqlite3Error } from './binding.js';
 

@@ -1,13 +1,13 @@
 /** One open sqlite3 database handle. It runs one statement at a time, and interrupts it on a timeout or an abort. */
 import { outcomeUnknown } from '../../client/connection/server-failure.js';
 import { Deadline } from '../../client/deadline.js';
-import { withWrittenNames, writtenName } from '../../client/sql/quoted-names.js';
-import type { Statement } from '../../client/sql/statement.js';
+import { withWrittenNames, writtenName } from '../../sql/quoted-names.js';
+import type { Statement } from '../../sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import { clearInterval, setInterval } from '../../timers.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine.js';
-import { BoundStatement } from '../rewrites/bound-statement.js';
-import { rewrite } from '../rewrites/rewrites.js';
+import { BoundStatement } from '../../sql/rewrites/bound-statement.js';
+import { rewrite } from '../../sql/rewrites/rewrites.js';
 import type {
   Sqlite3Binding,
   Sqlite3Database,

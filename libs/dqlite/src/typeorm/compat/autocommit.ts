@@ -4,7 +4,7 @@
  */
 import type { ObjectLiteral, QueryBuilder, QueryRunner } from 'typeorm';
 import { databaseErrorOf, errorAfterCommit } from '../../errors/index.js';
-import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
+import { afterQueuedWrites } from '../transactions/optimistic/after-queued-writes.js';
 import { type InterceptedQuery, interceptQuery } from './execute-hooks.js';
 import { callsListeners } from './listeners.js';
 import { disableLocalReads } from './schema-query-runner.js';

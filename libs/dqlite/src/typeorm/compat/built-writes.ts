@@ -1,16 +1,16 @@
 /** Adjusts the UPDATE, DELETE and INSERT statements of query builders before they are sent. */
 import type { EntityMetadata } from 'typeorm';
 import type { LRUCache } from 'lru-cache';
-import { splitStatements } from '../../client/sql/split-statements.js';
-import { outsideParentheses } from '../../client/sql/sql-lists.js';
-import { foldName, quoteAlways } from '../../client/sql/sql-names.js';
-import { isWord } from '../../client/sql/sql-tokens.js';
-import { following, is, isName, nameOf, parseSql, textOf } from '../../client/sql/sql-tree.js';
-import { statementHead } from '../../client/sql/statement-head.js';
-import { NOW } from '../column-types.js';
-import { isSetOnUpdate } from '../dialects/defaults.js';
-import { selectedItems } from '../ported/select-list.js';
-import { sqlCache } from '../ported/sql-cache.js';
+import { splitStatements } from '../../sql/split-statements.js';
+import { outsideParentheses } from '../../sql/sql-lists.js';
+import { foldName, quoteAlways } from '../../sql/sql-names.js';
+import { isWord } from '../../sql/sql-tokens.js';
+import { following, is, isName, nameOf, parseSql, textOf } from '../../sql/sql-tree.js';
+import { statementHead } from '../../sql/statement-head.js';
+import { NOW } from '../values/column-types.js';
+import { isSetOnUpdate } from '../values/defaults.js';
+import { selectedItems } from '../values/select-list.js';
+import { sqlCache } from '../../sql/sql-cache.js';
 
 /** The columns that the entities define for one table. */
 interface EntityTable {

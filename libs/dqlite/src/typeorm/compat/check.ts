@@ -32,9 +32,9 @@ import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
 import { ApplyValueTransformers } from 'typeorm/util/ApplyValueTransformers.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { isDqliteError } from '../../errors/index.js';
-import { NOW } from '../column-types.js';
+import { NOW } from '../values/column-types.js';
 import { adjustWrite } from './built-writes.js';
-import { FIND_METHODS } from './find-methods.js';
+import { FIND_METHODS } from './finds/find-methods.js';
 import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
 import { COPY } from './table-rebuild.js';
 

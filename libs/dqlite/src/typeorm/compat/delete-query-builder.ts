@@ -7,7 +7,7 @@ import {
 } from 'typeorm';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { executeWrite, writingRunner } from './autocommit.js';
-import { storedCondition } from './find-conditions.js';
+import { storedCondition } from './finds/find-conditions.js';
 import { withColumnNames } from './property-names.js';
 
 /** Converts the operands of conditions to their stored form. */

@@ -4,10 +4,10 @@
  */
 import type { ObjectLiteral } from 'typeorm';
 import { copyParameter, copyParameters } from '../../values.js';
-import { formatUtc, KeyValue } from '../parameters.js';
-import type { NamedStatement, RowConversion } from '../ported/ported-statements.js';
-import { sqlCache } from '../ported/sql-cache.js';
-import type { BuiltQuery, FollowedResult } from '../read-back.js';
+import { formatUtc, KeyValue } from '../values/parameters.js';
+import type { NamedStatement, RowConversion } from '../values/statement-plans.js';
+import { sqlCache } from '../../sql/sql-cache.js';
+import type { BuiltQuery, FollowedResult } from '../writes/read-back.js';
 
 interface Query {
   readonly sql: string;

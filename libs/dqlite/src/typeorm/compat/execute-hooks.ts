@@ -4,7 +4,7 @@
  */
 import type { QueryResult, QueryRunner } from 'typeorm';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
-import type { BuiltQuery, EntityRows } from '../read-back.js';
+import type { BuiltQuery, EntityRows } from '../writes/read-back.js';
 
 /** Whether the caller has requested rows with `returning()`. */
 export function hasReturningClause({ returning }: QueryExpressionMap): boolean {

@@ -7,7 +7,7 @@
  */
 import type { ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { portedFrom } from '../ported/ported-from.js';
+import { portedFrom } from '../values/dialect.js';
 import type { Builder } from './batched-builder.js';
 import { hasReturningClause } from './execute-hooks.js';
 import { reloadedColumns } from './update-query-builder.js';

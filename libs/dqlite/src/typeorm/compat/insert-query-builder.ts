@@ -12,10 +12,10 @@ import { hasReturningClause, completingResult, restoreRaw } from './execute-hook
 import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { withColumnNames } from './property-names.js';
-import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
-import { hasComputedValues } from '../insert-raw.js';
-import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js';
-import { type BuiltQuery, type EntityRows, withKeyColumns } from '../read-back.js';
+import { type BuiltInsert, insertAndRead, type Inserted } from '../writes/insert-and-read.js';
+import { hasComputedValues } from '../writes/insert-raw.js';
+import { type InsertedRow, type InsertedValue, keyOf } from '../writes/inserted-keys.js';
+import { type BuiltQuery, type EntityRows, withKeyColumns } from '../writes/read-back.js';
 
 /**
  * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert has

@@ -12,7 +12,7 @@ import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSql
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { TableUtils } from 'typeorm/schema-builder/util/TableUtils.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
-import { tokens } from '../../client/sql/sql-tokens.js';
+import { tokens } from '../../sql/sql-tokens.js';
 import { DqliteError } from '../../errors/index.js';
 import { adjustWrite } from './built-writes.js';
 import {
@@ -22,9 +22,9 @@ import {
   NOW,
   safeDeclaration,
   wasDeclaredAs,
-} from '../column-types.js';
+} from '../values/column-types.js';
 import { asHydrated } from './hydrated-values.js';
-import { defaultInUtc, translateDefault } from '../dialects/defaults.js';
+import { defaultInUtc, translateDefault } from '../values/defaults.js';
 import {
   ARRAY_TYPE,
   ENUM_TYPE,
@@ -32,19 +32,19 @@ import {
   mappedType,
   requireSupportedType,
   sqliteCollation,
-} from '../dialects/types.js';
-import { codecOf, decodeValue, encodeValue } from '../dialects/values.js';
-import { exactTypeOf } from '../exact/column-checks.js';
-import { bindIncrement } from '../exact/increments.js';
+} from '../values/mapped-types.js';
+import { codecOf, decodeValue, encodeValue } from '../values/codecs.js';
+import { exactTypeOf } from '../values/exact/column-checks.js';
+import { bindIncrement } from '../values/exact/increments.js';
 import type { SqlEngine } from '../../engine/engine.js';
-import { JoinedQueryRunner } from '../joined-query-runner.js';
+import { JoinedQueryRunner } from '../transactions/joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
-import { PreparedValue } from '../parameters.js';
-import { portStatement } from '../ported/ported-statements.js';
-import { typeName } from '../ported/declarations.js';
-import { portedFrom } from '../ported/ported-from.js';
+import { PreparedValue } from '../values/parameters.js';
+import { portStatement } from '../values/statement-plans.js';
+import { typeName } from '../values/ported/declarations.js';
+import { portedFrom } from '../values/dialect.js';
 import { currentOptions } from '../query-options.js';
-import { ambientLevel } from '../transaction-scope.js';
+import { ambientLevel } from '../transactions/transaction-scope.js';
 import { copyParameter } from '../../values.js';
 import { displaySql } from './display-sql.js';
 

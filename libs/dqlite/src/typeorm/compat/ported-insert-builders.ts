@@ -11,24 +11,24 @@ import type {
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
-import { isBigint } from '../column-types.js';
-import { isSetOnUpdate } from '../dialects/defaults.js';
-import type { Inserted } from '../insert-and-read.js';
-import type { InsertedValue } from '../inserted-keys.js';
-import { InvalidValue } from '../parameters.js';
-import { withDriverFields } from '../ported/driver-errors.js';
-import { portedFrom } from '../ported/ported-from.js';
+import { isBigint } from '../values/column-types.js';
+import { isSetOnUpdate } from '../values/defaults.js';
+import type { Inserted } from '../writes/insert-and-read.js';
+import type { InsertedValue } from '../writes/inserted-keys.js';
+import { InvalidValue } from '../values/parameters.js';
+import { withDriverFields } from '../values/ported/driver-errors.js';
+import { portedFrom } from '../values/dialect.js';
 import {
   changedDates,
   conflictColumns,
   mysqlConflictClause,
   postgresConflictClause,
   type Upsert,
-} from '../ported/upserts.js';
-import { resultSetHeader } from '../ported/result-set-header.js';
-import type { BuiltQuery } from '../read-back.js';
+} from '../values/ported/upserts.js';
+import { resultSetHeader } from '../values/ported/result-set-header.js';
+import type { BuiltQuery } from '../writes/read-back.js';
 import { interceptQuery } from './execute-hooks.js';
-import { storedCondition } from './find-conditions.js';
+import { storedCondition } from './finds/find-conditions.js';
 import { DqliteInsertQueryBuilder } from './insert-query-builder.js';
 import { toQueryFailedError } from './query-events.js';
 

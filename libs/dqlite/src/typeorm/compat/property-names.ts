@@ -7,7 +7,7 @@
  */
 import type { EntityMetadata, ObjectLiteral, QueryBuilder } from 'typeorm';
 import type { LRUCache } from 'lru-cache';
-import { sqlCache } from '../ported/sql-cache.js';
+import { sqlCache } from '../../sql/sql-cache.js';
 
 interface Replaced {
   /** Everything besides the statement on which TypeORM's result depends. */

@@ -3,7 +3,7 @@ import { QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
 import { toError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
-import { toDriverError } from '../ported/driver-errors.js';
+import { toDriverError } from '../values/ported/driver-errors.js';
 
 /**
  * Runs a statement. Its error becomes the `driverError` of a `QueryFailedError`.

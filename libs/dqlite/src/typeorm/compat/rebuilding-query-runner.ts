@@ -1,7 +1,7 @@
 /** The part of the query runner that rebuilds tables. `table-rebuild.ts` decides what a rebuild keeps. */
 import type { Table } from 'typeorm';
-import { quoteAlways } from '../../client/sql/sql-names.js';
-import type { BuiltQuery } from '../read-back.js';
+import { quoteAlways } from '../../sql/sql-names.js';
+import type { BuiltQuery } from '../writes/read-back.js';
 import { SchemaQueryRunner } from './schema-query-runner.js';
 import {
   columnRenames,

@@ -9,8 +9,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Driver, EntityMetadata, ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { isMutableParameter } from '../../values.js';
-import { PreparedValue } from '../parameters.js';
-import { saveDeeply, SavedIdentity, SavedObject, type SavedValue } from '../saved-value.js';
+import { PreparedValue } from '../values/parameters.js';
+import { saveDeeply, SavedIdentity, SavedObject, type SavedValue } from '../writes/saved-value.js';
 import type { Builder } from './batched-builder.js';
 import { callsListeners } from './listeners.js';
 

@@ -3,12 +3,12 @@ import type { QueryRunner, ReplicationMode, Table, TableColumn, TableForeignKey 
 import type { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { parseCreateTable, type ParsedConstraint } from '../../client/sql/create-table.js';
-import { foldName } from '../../client/sql/sql-names.js';
-import { flatten, keyword, nameOf, textOf } from '../../client/sql/sql-tree.js';
+import { parseCreateTable, type ParsedConstraint } from '../../sql/create-table.js';
+import { foldName } from '../../sql/sql-names.js';
+import { flatten, keyword, nameOf, textOf } from '../../sql/sql-tree.js';
 import type { SqlEngine, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
-import { ENUM_TYPE, sqliteCollation } from '../dialects/types.js';
+import { ENUM_TYPE, sqliteCollation } from '../values/mapped-types.js';
 
 /** The parts of `PooledDriver` that its query runners use. */
 export interface EngineDriver extends AbstractSqliteDriver {

@@ -2,7 +2,7 @@
 import type { DataSource } from 'typeorm';
 import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
 import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
-import { type ScopeRunner, transactionScopes } from '../transaction-scope.js';
+import { type ScopeRunner, transactionScopes } from '../transactions/transaction-scope.js';
 import { outsidePersisting } from './hydrated-values.js';
 
 /**

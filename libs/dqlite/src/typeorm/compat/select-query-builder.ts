@@ -16,16 +16,16 @@ import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialE
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
-import { requireRowCounts } from '../ported/limits.js';
-import { portedFrom } from '../ported/ported-from.js';
+import { requireRowCounts } from '../values/ported/limits.js';
+import { portedFrom } from '../values/dialect.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { sentSql } from './display-sql.js';
-import { storedCondition } from './find-conditions.js';
+import { storedCondition } from './finds/find-conditions.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
 import { createInsertBuilder } from './ported-insert-builders.js';
 import { withColumnNames } from './property-names.js';
 import { disableLocalReads } from './schema-query-runner.js';
-import { singleRowOrder, singleRowQuery, withChanges } from './single-row-find.js';
+import { singleRowOrder, singleRowQuery, withChanges } from './finds/single-row-find.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;

@@ -5,10 +5,10 @@ import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOp
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
-import { typeName } from '../ported/declarations.js';
-import { checkEntities } from '../ported/entity-checks.js';
-import { correctEntity } from '../ported/functions.js';
-import { type PortedFrom, portedFrom } from '../ported/ported-from.js';
+import { typeName } from '../values/ported/declarations.js';
+import { checkEntities } from '../values/entity-checks.js';
+import { correctEntity } from '../values/ported/functions.js';
+import { type PortedFrom, portedFrom } from '../values/dialect.js';
 import { allowBigintKeys } from './bigint-json.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
 import { indexLoadedSubjects } from './loaded-subjects.js';

@@ -8,9 +8,9 @@ import {
   parseCreateTable,
   type ParsedConstraint,
   type ParsedTable,
-} from '../../client/sql/create-table.js';
-import { undeclaredNames } from '../../client/sql/definition-probes.js';
-import { foldName, quoteAlways } from '../../client/sql/sql-names.js';
+} from '../../sql/create-table.js';
+import { undeclaredNames } from '../../sql/definition-probes.js';
+import { foldName, quoteAlways } from '../../sql/sql-names.js';
 import {
   flatten,
   is,
@@ -20,10 +20,10 @@ import {
   parseSql,
   textOf,
   unwrap,
-} from '../../client/sql/sql-tree.js';
-import { classify } from '../../client/sql/statement.js';
+} from '../../sql/sql-tree.js';
+import { classify } from '../../sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
-import type { BuiltQuery } from '../read-back.js';
+import type { BuiltQuery } from '../writes/read-back.js';
 
 /** A row of `sqlite_master`. */
 export interface StoredObject {

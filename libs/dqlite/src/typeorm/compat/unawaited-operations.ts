@@ -9,9 +9,9 @@ import {
   type RelationQueryBuilder,
   TreeRepository,
 } from 'typeorm';
-import { ambientLevel, keepAmbientTransaction } from '../transaction-scope.js';
-import { afterQueuedWrites } from '../optimistic/after-queued-writes.js';
-import { TransactionalQueryRunner } from '../transactional-query-runner.js';
+import { ambientLevel, keepAmbientTransaction } from '../transactions/transaction-scope.js';
+import { afterQueuedWrites } from '../transactions/optimistic/after-queued-writes.js';
+import { TransactionalQueryRunner } from '../transactions/transactional-query-runner.js';
 
 export class AmbientTreeRepository<Entity extends ObjectLiteral> extends TreeRepository<Entity> {
   override findTrees(options?: FindTreeOptions): Promise<Entity[]> {

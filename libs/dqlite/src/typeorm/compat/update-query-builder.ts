@@ -16,21 +16,21 @@ import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js'
 import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
 import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
-import { storedCondition } from './find-conditions.js';
+import { storedCondition } from './finds/find-conditions.js';
 import { withColumnNames } from './property-names.js';
-import { isSetOnUpdate } from '../dialects/defaults.js';
+import { isSetOnUpdate } from '../values/defaults.js';
 import { DqliteError } from '../../errors/index.js';
-import { difference, requireAllowed } from '../ported/differences.js';
-import { requireRowCounts } from '../ported/limits.js';
-import { portedFrom } from '../ported/ported-from.js';
-import { uniqueKeysOf } from '../ported/violations.js';
+import { difference, requireAllowed } from '../values/differences.js';
+import { requireRowCounts } from '../values/ported/limits.js';
+import { portedFrom } from '../values/dialect.js';
+import { uniqueKeysOf } from '../values/ported/violations.js';
 import {
   type BuiltQuery,
   queryAll,
   selectRows,
   toEntityRows,
   withKeyColumns,
-} from '../read-back.js';
+} from '../writes/read-back.js';
 
 export class DqliteUpdateQueryBuilder<
   Entity extends ObjectLiteral,

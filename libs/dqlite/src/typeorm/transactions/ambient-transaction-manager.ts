@@ -1,0 +1,174 @@
+/**
+ * The entity manager. Code that runs inside one of its transactions joins that transaction (see
+ * `transaction-scope.ts`).
+ */
+import {
+  type DeepPartial,
+  EntityManager,
+  type EntityTarget,
+  type ObjectLiteral,
+  type QueryRunner,
+  QueryRunnerProviderAlreadyReleasedError,
+  type SelectQueryBuilder,
+  type TreeRepository,
+} from 'typeorm';
+import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
+import { DqliteError, errorAfterCommit } from '../../errors/index.js';
+import { hasAutocommitted } from '../compat/autocommit.js';
+import { whilePersisting } from '../compat/hydrated-values.js';
+import { disableLocalReads } from '../compat/schema-query-runner.js';
+import { asDqliteBuilder } from '../compat/select-query-builder.js';
+import {
+  needsTransaction,
+  skipTransactionIfSingleStatement,
+} from '../compat/single-statement-save.js';
+import { AmbientTreeRepository } from '../compat/unawaited-operations.js';
+import { consistencyOf, currentOptions, withSqlOptions } from '../query-options.js';
+import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
+import {
+  TransactionalQueryRunner,
+  type TransactionWork as Work,
+} from './transactional-query-runner.js';
+
+/**
+ * Makes each write transaction ambient for its callback. Read transactions are not ambient, so writes can run
+ * concurrently with them.
+ */
+export class AmbientTransactionManager extends EntityManager {
+  override createQueryBuilder<Entity extends ObjectLiteral>(
+    entityClass: EntityTarget<Entity>,
+    alias: string,
+    queryRunner?: QueryRunner,
+  ): SelectQueryBuilder<Entity>;
+  override createQueryBuilder(queryRunner?: QueryRunner): SelectQueryBuilder<ObjectLiteral>;
+  /** Returns our query builder, even if a library has replaced the data source's `createQueryBuilder()`. */
+  override createQueryBuilder(...args: readonly unknown[]): SelectQueryBuilder<ObjectLiteral> {
+    return asDqliteBuilder(Reflect.apply(super.createQueryBuilder, this, args));
+  }
+
+  override getTreeRepository<Entity extends ObjectLiteral>(
+    target: EntityTarget<Entity>,
+  ): TreeRepository<Entity> {
+    // Replace the prototype, because TypeORM creates and caches the repository, and has no option for its class.
+    return Object.setPrototypeOf(super.getTreeRepository(target), AmbientTreeRepository.prototype);
+  }
+
+  /** Reads from the leader, because `save()` would write the values of a stale copy back. */
+  override preload<Entity extends ObjectLiteral>(
+    target: EntityTarget<Entity>,
+    changes: DeepPartial<Entity>,
+  ): Promise<Entity | undefined> {
+    // TypeORM runs these queries on new query runners, whichever manager is called.
+    const { consistency } = { ...consistencyOf(this.dataSource.options), ...currentOptions() };
+    const preload = (): Promise<Entity | undefined> => super.preload(target, changes);
+    return consistency === 'local'
+      ? withSqlOptions({ consistency: 'linearizable' }, preload)
+      : preload();
+  }
+
+  // Callers see the overloads of `EntityManager`. `Promise<never>` satisfies all of them without repeating them.
+  override save(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'save', args);
+  }
+
+  override remove(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'remove', args);
+  }
+
+  override softRemove(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'softRemove', args);
+  }
+
+  override recover(...args: readonly unknown[]): Promise<never> {
+    return persist(this, 'recover', args);
+  }
+
+  override transaction<T>(work: Work<T>): Promise<T>;
+  override transaction<T>(isolation: IsolationLevel, work: Work<T>): Promise<T>;
+  override async transaction<T>(first: IsolationLevel | Work<T>, second?: Work<T>): Promise<T> {
+    const work = typeof first === 'function' ? first : second;
+    if (work === undefined) {
+      throw new DqliteError('MISUSE', {
+        what: 'transaction()',
+        reason: 'pass the callback to run in the transaction',
+      });
+    }
+    if (this.queryRunner?.isReleased) throw new QueryRunnerProviderAlreadyReleasedError();
+    const isolation = typeof first === 'function' ? undefined : first;
+    const runner = this.queryRunner ?? this.dataSource.createQueryRunner();
+    const isDedicated = runner !== this.queryRunner;
+    try {
+      if (runner instanceof TransactionalQueryRunner) {
+        return await runner.transaction(work, { isolation, isDedicated });
+      }
+      // The application has substituted its own runner, as tests often do.
+      const plain = new EntityManager(this.dataSource, runner);
+      return await (isolation ? plain.transaction(isolation, work) : plain.transaction(work));
+    } finally {
+      if (isDedicated) await runner.release();
+    }
+  }
+}
+
+/**
+ * Calls TypeORM's method. Unlike TypeORM's, `save()` skips the transaction if only one write is needed, and several
+ * writes get a savepoint inside a transaction, because the caller may catch their error and commit.
+ */
+function persist<T>(
+  manager: EntityManager,
+  method: 'save' | 'remove' | 'softRemove' | 'recover',
+  args: readonly unknown[],
+): Promise<T> {
+  const { dataSource, queryRunner } = manager;
+  const run = (): Promise<T> =>
+    sharingCommit(manager, (bound) =>
+      afterQueuedWrites(dataSource.driver, bound.queryRunner, () => {
+        disableLocalReads(bound.queryRunner);
+        const call = (given: readonly unknown[]): Promise<T> =>
+          Reflect.apply(EntityManager.prototype[method], bound, given);
+        const runner = bound.queryRunner;
+        const isNested = runner instanceof TransactionalQueryRunner && runner.currentLevel();
+        if (isNested && needsTransaction(dataSource, method, args))
+          return runner.atomically(() => call(args));
+        const actual =
+          method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
+        const saving = call(actual);
+        // On the application's runner, the committed write could belong to a concurrent call.
+        const own = actual === args || queryRunner ? undefined : bound.queryRunner;
+        if (own === undefined) return saving;
+        // Mark an error that follows the autocommit, because TypeORM's transaction would have been rolled back.
+        return saving.catch((error: unknown) => {
+          throw hasAutocommitted(own) ? errorAfterCommit('The write', error) : error;
+        });
+      }),
+    );
+  return participating(queryRunner, () =>
+    method === 'remove' ? run() : whilePersisting(dataSource, run),
+  );
+}
+
+/** Lets the transaction of `work` share its commit. For that, it creates the query runner that TypeORM would create. */
+async function sharingCommit<T>(
+  manager: EntityManager,
+  work: (manager: EntityManager) => Promise<T>,
+): Promise<T> {
+  if (manager.queryRunner) return work(manager);
+  const queryRunner = manager.dataSource.createQueryRunner();
+  const run = (): Promise<T> =>
+    work(Object.create(manager, { queryRunner: { value: queryRunner } }));
+  try {
+    return await (queryRunner instanceof TransactionalQueryRunner
+      ? queryRunner.sharing.during(run)
+      : run());
+  } finally {
+    await queryRunner.release();
+  }
+}
+
+/**
+ * Makes the end of the runner's transaction wait for a multi-statement operation, even if the caller does not await it.
+ */
+function participating<T>(runner: QueryRunner | undefined, work: () => Promise<T>): Promise<T> {
+  const level = runner instanceof TransactionalQueryRunner ? runner.currentLevel() : undefined;
+  return level ? work().finally(level.participate()) : work();
+}

@@ -1,0 +1,89 @@
+/** The tables and views of a data source's entities. */
+import type { DataSource, EntityMetadata } from 'typeorm';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { NOW } from './column-types.js';
+import { valueTypeOf } from './codecs.js';
+import { exactTypeOf } from './exact/column-checks.js';
+import { ExactWalker } from './exact/exact-walker.js';
+import { InvalidValue } from './parameters.js';
+import { requireAllowed } from './differences.js';
+import type { Dialect } from './dialect.js';
+import { PortedWalker } from './ported/ported-walker.js';
+import { columnNamed, type Columns, Scope } from './scope.js';
+import { StatementEditor } from './statement-editor.js';
+import type { StatementWalker } from './statement-walker.js';
+import { familyOf } from './ported/stored-forms.js';
+import { parseNodes } from './syntax.js';
+
+export function entityScope({ entityMetadatas }: DataSource, database: Dialect): Scope {
+  const scope = new Scope(database);
+  // The root of an inheritance hierarchy has the columns of its children.
+  for (const entity of entityMetadatas.filter(({ tableType }) => tableType !== 'entity-child')) {
+    let columns: Columns | undefined;
+    const name = entity.tablePath.toLowerCase();
+    // Several entities may map the same table.
+    const other = scope.tables.get(name);
+    scope.tables.set(name, () => (columns ??= [...(other?.() ?? []), ...columnsOf(entity, scope)]));
+  }
+  return scope;
+}
+
+export function walkerFor({ database }: Scope, editor: StatementEditor): StatementWalker {
+  return database === 'sqlite' ? new ExactWalker(editor) : new PortedWalker(editor);
+}
+
+function columnsOf(entity: EntityMetadata, scope: Scope): Columns {
+  const selected = viewColumns(entity, scope);
+  return entity.columns
+    .filter(({ isVirtualProperty }) => !isVirtualProperty)
+    .map((column) => {
+      const isView = entity.tableType === 'view';
+      const source = columnNamed(selected, column.databaseName.toLowerCase());
+      let defaultSql: string | undefined;
+      return {
+        name: column.databaseName,
+        type: valueTypeOf(column) ?? exactTypeOf(column) ?? source?.type,
+        isNullable: column.isNullable || isView,
+        origin: isView ? source?.origin : column,
+        isSqlite: source?.isSqlite,
+        storedDefault: () => (defaultSql ??= storedDefault(column)),
+        missingKey: isAssignedRowid(column, entity)
+          ? new InvalidValue(`${entity.tableName}.${column.databaseName}`, 'null')
+          : undefined,
+      };
+    });
+}
+
+/** An expression that the driver has not translated is converted like any other. */
+function storedDefault(column: ColumnMetadata): string | undefined {
+  const sql = column.entityMetadata.dataSource.driver.normalizeDefault(column);
+  const isUnchanged = typeof column.default === 'function' && column.default() === sql;
+  const type = valueTypeOf(column);
+  const isTimestamp = sql === NOW && type !== undefined && familyOf(type) === 'timestamp';
+  return isUnchanged && !isTimestamp ? undefined : sql;
+}
+
+/** SQLite generates a missing `integer` primary key, whatever its other constraints. */
+function isAssignedRowid(column: ColumnMetadata, entity: EntityMetadata): boolean {
+  const { dataSource, primaryColumns, tablePath } = entity;
+  if (!column.isPrimary || primaryColumns.length > 1) return false;
+  const isGenerated = dataSource.entityMetadatas.some(
+    (it) => it.tablePath === tablePath && it.primaryColumns[0]?.isGenerated,
+  );
+  return !isGenerated && dataSource.driver.normalizeType(column) === 'integer';
+}
+
+/** `@ViewColumn()` declares no type, so the types come from the view's query. */
+function viewColumns(
+  { expression = '', dataSource, tablePath }: EntityMetadata,
+  outer: Scope,
+): Columns {
+  const sql = typeof expression === 'string' ? expression : expression(dataSource).getQuery();
+  const scope = new Scope(outer.database, outer);
+  // Register an empty list first, because a view that a migration creates may select from itself.
+  scope.tables.set(tablePath.toLowerCase(), () => []);
+  const editor = new StatementEditor(sql, 'view');
+  const columns = walkerFor(scope, editor).visit(parseNodes(sql), scope);
+  requireAllowed(dataSource, editor.differences);
+  return columns;
+}

@@ -1,0 +1,221 @@
+/**
+ * SQLite's operators and functions see the stored form of a value, such as the UTC text of a timestamp. This file decides
+ * whether an operation gets the value as it is, gets another form of it, needs the application's permission, or is rejected.
+ */
+import {
+  localTimeSql,
+  printedBoolean,
+  printedDecimal,
+  printedFloat,
+  printedJsonb,
+  printedSet,
+  printedTime,
+  printedTimestamp,
+  searchedJsonb,
+} from './printed-values.js';
+import type { Column } from '../scope.js';
+import type { StatementEditor } from '../statement-editor.js';
+import { isUtc } from '../times.js';
+import { untranslated } from './untranslated.js';
+import { checked, type Declaration, needs, type ValueType } from '../value-type.js';
+
+/** The types of one family can be compared with each other. */
+export type Family = 'timestamp' | 'date' | 'time' | 'json' | 'array' | 'number' | 'text';
+
+/**
+ * What an operation does with a value. A family means that it converts the value to a type of that family.
+ *
+ * - `search` reads its text in LIKE, or in a text function of MySQL. `concatenation` reads it in `||` or CONCAT().
+ * - `stored` is a text function for which PostgreSQL would need a cast, so the call was written for SQLite.
+ * - `embedding` makes it a part of a JSON document.
+ */
+export type Use =
+  | Family
+  | 'search'
+  | 'concatenation'
+  | 'stored'
+  | 'arithmetic'
+  | 'embedding'
+  | 'other';
+
+export interface Operation {
+  readonly use: Use;
+  /** Precedes "the column" in an error. */
+  readonly label: string;
+  /** The SQL that names a difference. */
+  readonly fragment: string;
+  /** The SQL of the pattern of a search. */
+  readonly pattern?: string | undefined;
+}
+
+interface Treatment {
+  /** Converts the SQL of the stored value. */
+  readonly convert?: (value: string) => string;
+  /** How the result can still differ, and what to write instead. */
+  readonly difference?: string;
+}
+
+const AS_STORED: Treatment = {};
+const READS_TEXT = /^(?:text|search|concatenation)$/;
+
+const FAMILIES: readonly (readonly [types: RegExp, family: Family])[] = [
+  [/^(?:datetime|timestamp)/, 'timestamp'],
+  [/^date$/, 'date'],
+  [/^time/, 'time'],
+  [/json/, 'json'],
+  [/^array$/, 'array'],
+  [/^(?:\w*int|integer|year|boolean|decimal|float|double|number)$/, 'number'],
+];
+
+const ADVICE: Readonly<Record<Family, string>> = {
+  timestamp:
+    "SQLite stores it as UTC text; use date(column, 'localtime') for its day, datetime(day, 'utc') for the start of a day, datetime('now', '-7 days') for a relative time, strftime() for text, and use julianday() for a difference",
+  date: 'SQLite stores it as text, and would not compute a valid date; use julianday(), or date() with a modifier',
+  time: 'SQLite stores it as text without trailing zeros; use strftime(), or time() with a modifier',
+  json: 'SQLite stores it as JSON text; use json_patch() to merge objects, json_set(), json_remove() or json_extract(), and json(column) to embed it',
+  array:
+    "SQLite stores it as a JSON array; use json_insert(coalesce(column, '[]'), '$[#]', value), json_each(), or an operator such as ArrayContains()",
+  number: 'SQLite would print the value differently; use printf() or CASE',
+  text: "SQLite would use the member's text instead of its position; use CASE",
+};
+
+export function familyOf({ declaration }: ValueType): Family {
+  return FAMILIES.find(([types]) => types.test(declaration.type))?.[1] ?? 'text';
+}
+
+/** Whether the stored text differs from the text that the original database prints. */
+export function isEncoded(type: ValueType | undefined): boolean {
+  return type !== undefined && /^(?:timestamp|json|array)$/.test(familyOf(type));
+}
+
+/**
+ * @param value the SQL of the column's value
+ * @returns the SQL to which the operation must be applied
+ * @throws DqliteError `MISUSE` if the result would be wrong for ordinary data
+ */
+export function operandSql(
+  { type, origin }: Column,
+  value: string,
+  operation: Operation,
+  editor: StatementEditor,
+): string {
+  if (type === undefined) return value;
+  const treatment = treatmentOf(type, operation, origin !== undefined, editor.kind === 'write');
+  const isDiscarded = treatment?.convert !== undefined && editor.kind === 'view';
+  // The day of a timestamp would be that of UTC.
+  if (treatment === undefined || (isDiscarded && !READS_TEXT.test(operation.use)))
+    throw unsupported(operation.label, type);
+  const difference = isDiscarded
+    ? `a view reads ${type.declaration.name} as it is stored. ${ADVICE[familyOf(type)]}`
+    : treatment.difference;
+  if (difference !== undefined) editor.addDifference(operation.fragment, difference);
+  return treatment.convert?.(value) ?? value;
+}
+
+export function unsupported(label: string, type: ValueType): Error {
+  return untranslated(`${label} the column ${type.declaration.name}`, ADVICE[familyOf(type)]);
+}
+
+/**
+ * @param isStored whether the value comes directly from a table
+ * @returns undefined to reject the operation
+ */
+function treatmentOf(
+  type: ValueType,
+  { use, pattern }: Operation,
+  isStored: boolean,
+  isWrite: boolean,
+): Treatment | undefined {
+  const family = familyOf(type);
+  const column = type.declaration;
+  const { database, type: name, precision } = column;
+  const isNumeric = use === 'number' || use === 'arithmetic';
+  const isPostgres = database === 'postgres';
+  // Not the argument of a text function, whose result a statement may store in the same column again.
+  const isPrinted = READS_TEXT.test(use) && (use !== 'search' || pattern !== undefined);
+  if (use === family) return AS_STORED;
+  switch (family) {
+    case 'timestamp':
+      return ofTimestamp(column, use);
+    case 'json':
+      // PostgreSQL's operator `-` removes a key.
+      if (isNumeric)
+        return isPostgres && use === 'arithmetic' ? undefined : ofJsonNumber(column, isWrite);
+      if (isPostgres) return ofPostgresJson(column, use, isStored, pattern);
+      return READS_TEXT.test(use) ? { difference: MYSQL_JSON_TEXT } : undefined;
+    case 'array':
+      if (!isPostgres && isPrinted && column.element?.type === 'enum')
+        return { convert: printedSet };
+      if (use === 'search') return { difference: ARRAY_TEXT };
+      return isPostgres && !isNumeric && !READS_TEXT.test(use) ? AS_STORED : undefined;
+    case 'number':
+      return READS_TEXT.test(use) ? ofNumberAsText(column, use) : AS_STORED;
+    case 'time':
+      if (!isPostgres && precision && isPrinted)
+        return { convert: (value) => printedTime(value, precision) };
+      return isNumeric ? undefined : AS_STORED;
+    default:
+      // MySQL computes with the position of a member.
+      return isNumeric && (family === 'date' || (name === 'enum' && !isPostgres))
+        ? undefined
+        : AS_STORED;
+  }
+}
+
+const UTC_TEXT =
+  "SQLite reads the timestamp as UTC text with milliseconds; write strftime(format, column, 'localtime')";
+const ARRAY_TEXT =
+  'SQLite reads the array or set as JSON text, so its punctuation differs; search its elements with json_each(), or use ArrayContains()';
+/** MySQL and MariaDB print different text. */
+const MYSQL_JSON_TEXT =
+  'SQLite prints JSON without spaces, and with sorted keys; read a value with json_extract()';
+
+function ofTimestamp(column: Declaration, use: Use): Treatment | undefined {
+  if (READS_TEXT.test(use)) return { convert: (value) => printedTimestamp(value, column) };
+  if (use === 'date' || use === 'time') return isUtc() ? AS_STORED : { convert: localTimeSql };
+  if (use === 'stored' && isUtc()) return AS_STORED;
+  return use === 'stored' || use === 'embedding' ? { difference: UTC_TEXT } : undefined;
+}
+
+function ofPostgresJson(
+  { type }: Declaration,
+  use: Use,
+  isStored: boolean,
+  pattern: string | undefined,
+): Treatment | undefined {
+  // The type `json` keeps its text. For `jsonb`, the operator `||` merges documents.
+  if (use === 'concatenation' && type === 'jsonb') return undefined;
+  if (type === 'json' || !READS_TEXT.test(use)) return AS_STORED;
+  // The conversion is a subquery, which cannot contain a window function.
+  if (!isStored)
+    return { difference: 'SQLite prints JSON without spaces; read a value with json_extract()' };
+  return { convert: (value) => (pattern ? searchedJsonb(value, pattern) : printedJsonb(value)) };
+}
+
+/** As in the original database, a write fails for a document, so that it cannot replace one with a number. */
+function ofJsonNumber(column: Declaration, isWrite: boolean): Treatment {
+  if (!isWrite)
+    return {
+      difference:
+        'SQLite reads any other JSON value than a number as 0; read the number with json_extract()',
+    };
+  const invalid = needs(column, 'a number for this expression');
+  return { convert: (value) => checked(`typeof(${value}) != 'text'`, value, invalid) };
+}
+
+function ofNumberAsText(column: Declaration, use: Use): Treatment | undefined {
+  const { database, type, scale } = column;
+  // PostgreSQL's CONCAT() and `||` print a boolean differently.
+  if (type === 'boolean') return use === 'concatenation' ? undefined : { convert: printedBoolean };
+  if (type === 'float' || type === 'double') {
+    const convert = (value: string): string => printedFloat(value, column);
+    const difference =
+      "SQLite prints at most 15 digits of a float, and other exponents; write printf('%.2f', column) with the digits that you need";
+    return { convert, ...(scale === undefined && { difference }) };
+  }
+  if (type !== 'decimal' && scale === undefined) return AS_STORED;
+  const convert = (value: string): string => printedDecimal(value, scale);
+  const difference =
+    "a numeric without a precision has no trailing zeros; declare a precision and a scale, or write printf('%.2f', column)";
+  return { convert, ...(scale === undefined && database === 'postgres' && { difference }) };
+}
