@@ -3,7 +3,7 @@ import { dirname, join, relative } from 'node:path';
 
 /**
  * The layers of each source tree, from the lowest to the highest. A file imports only from its own layer and from
- * earlier ones. A folder includes its subfolders, `.` stands for the remaining files at the top of the tree, and the
+ * earlier ones. A folder includes its unlisted subfolders, `.` stands for the remaining files at the top of the tree, and the
  * entries of an array form one layer.
  *
  * @type {Readonly<Record<string, readonly (string | readonly string[])[]>>}
@@ -75,20 +75,39 @@ export const LAYERS = {
     '.',
     'entry',
   ],
-  'libs/dqlite/src/client': [
+  'libs/dqlite/src': [
+    'errors',
+    'compat/node/version.ts',
     '.',
+    'wire',
     'sql',
-    'connection',
-    ['leader', 'local'],
-    'batching',
+    'sql/rewrites',
+    'native',
+    'compat',
+    ['dialing', 'transport'],
+    'client',
+    'client/connection',
+    ['client/leader', 'client/local'],
+    'client/batching',
     [
-      'client.ts',
-      'client-lease.ts',
-      'lease-confirmation.ts',
-      'client-options.ts',
-      'compact-database.ts',
-      'index.ts',
+      'client/client.ts',
+      'client/client-lease.ts',
+      'client/lease-confirmation.ts',
+      'client/client-options.ts',
+      'client/compact-database.ts',
+      'client/index.ts',
     ],
+    'app/roles',
+    'process',
+    'app',
+    'engine',
+    ['typeorm/compat/utilities.ts', 'typeorm/async-scopes.ts', 'typeorm/query-options.ts'],
+    'typeorm/values',
+    // The query runners, the builders and the transactions call each other.
+    'typeorm',
+    ['typeorm/values/ported', 'typeorm/compat/ported'],
+    ['typeorm/choose-rules.ts', 'typeorm/data-source.ts'],
+    ['index.ts', 'internal.ts'],
   ],
 };
 
@@ -101,8 +120,8 @@ function layerOf(file) {
   const tree = Object.keys(LAYERS).find((folder) => file.startsWith(`${folder}/`));
   if (tree === undefined) return undefined;
   const path = relative(tree, file);
-  const name =
-    LAYERS[tree].flat().find((entry) => `${path}/`.startsWith(`${entry}/`)) ?? dirname(path);
+  const matches = LAYERS[tree].flat().filter((entry) => `${path}/`.startsWith(`${entry}/`));
+  const name = matches.toSorted((a, b) => b.length - a.length)[0] ?? dirname(path);
   return { tree, name, rank: LAYERS[tree].findIndex((layer) => [layer].flat().includes(name)) };
 }
 

@@ -81,9 +81,9 @@ export {
   optimisticTransactionsOf,
   type OptimisticStats,
 } from './typeorm/transactions/optimistic/optimistic-transactions.js';
-export { suggestPortedFrom } from './typeorm/values/ported/option-checks.js';
+export { suggestPortedFrom } from './typeorm/choose-rules.js';
 export { shortestSingle } from './typeorm/values/numbers.js';
-export { portedFrom } from './typeorm/values/dialect.js';
+export { rulesOf } from './typeorm/values/value-rules.js';
 export { disableLocalReads } from './typeorm/compat/schema-query-runner.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
 export { AsyncScopes } from './typeorm/async-scopes.js';

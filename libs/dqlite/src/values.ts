@@ -33,6 +33,12 @@ export type SqlParameter =
   | StoredText
   | StoredReal;
 
+/** A statement with the values of its parameters. */
+export interface SqlStatement {
+  readonly sql: string;
+  readonly parameters: readonly SqlParameter[];
+}
+
 /** Whether the value is a date or a byte array, which its owner can change in place. */
 export function isMutableParameter(value: unknown): value is Date | Uint8Array | ArrayBuffer {
   return value instanceof Date || value instanceof Uint8Array || value instanceof ArrayBuffer;

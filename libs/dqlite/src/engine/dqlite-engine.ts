@@ -15,14 +15,10 @@ import type {
   TransactionMode,
 } from './engine.js';
 import { BoundStatement } from '../sql/rewrites/bound-statement.js';
-import { rewrite, type RewriteContext } from '../sql/rewrites/rewrites.js';
-import {
-  hasConvertedValues,
-  isColumnMismatch,
-  type StoredColumns,
-  StoredValues,
-} from '../sql/rewrites/stored-values.js';
+import { rewriteToSend, type RewriteContext } from '../sql/rewrites/rewrites.js';
+import { hasConvertedValues, isColumnMismatch, StoredValues } from './stored-values.js';
 import { checkRunOptions } from './run-options.js';
+import type { StoredColumns } from '../sql/rewrites/stored-values.js';
 
 export interface DqliteEngineOptions {
   /** The client for the database. It determines the pool size and the default timeout. Closing the engine closes it. */
@@ -267,7 +263,7 @@ async function sendBatch(
   lookups: readonly Lookup[],
   options: SqlBatchOptions,
 ): Promise<SqlResult[]> {
-  const sent = lookups.map((lookup) => rewrite(lookup.statement, 'dqlite', lookup));
+  const sent = lookups.map((lookup) => rewriteToSend(lookup.statement, 'dqlite', options, lookup));
   const statements = sent.map(({ sql, parameters }, at) => ({ ...batch[at], sql, parameters }));
   const results = await runner.batch(statements, options);
   return results.map((it, at) => ({ ...it, columns: sent[at]?.columnNames ?? it.columns }));
@@ -319,7 +315,7 @@ async function send(
   context?: RewriteContext,
 ): Promise<SqlResult> {
   const { useQuery, returning } = statement.parsed;
-  const { sql, parameters, columnNames } = rewrite(statement, 'dqlite', context);
+  const { sql, parameters, columnNames } = rewriteToSend(statement, 'dqlite', options, context);
   if (!useQuery) {
     const { lastInsertId, rowsAffected } = await runner.exec(sql, parameters, options);
     return { columns: [], rows: [], lastInsertId, rowsAffected };
@@ -347,7 +343,7 @@ async function* streamOn(
       ? await lookUpColumns(runner, stored, statement, options)
       : undefined;
     const lookup = { statement, storedColumns, attempt };
-    const { sql, parameters, columnNames } = rewrite(statement, 'dqlite', lookup);
+    const { sql, parameters, columnNames } = rewriteToSend(statement, 'dqlite', options, lookup);
     // As in runAsStored(), but only until the consumer has received a row.
     let canRestart = asStored;
     let isStale = false;

@@ -3,6 +3,7 @@ import type { BatchMode } from '../client/connection/sequence.js';
 import type { ClientStats, Consistency, SqlBatchStatement } from '../client/index.js';
 import type { PoolExhaustion, UseOption } from '../client/pool-slots.js';
 import type { SqlParameter, SqlValue } from '../values.js';
+import type { QueryOrigins } from '../sql/rewrites/query-channel.js';
 
 /** Options for one call. The engine supplies the default timeout. */
 export interface SqlCallOptions {
@@ -54,6 +55,8 @@ export interface SqlCallOptions {
    * outcome after a lost response. That costs two more round trips. Default false.
    */
   readonly resolveOutcome?: boolean;
+  /** @internal What the data source has done to the statements, for the diagnostics channel. */
+  readonly origins?: QueryOrigins;
 }
 
 export interface SqlBatchOptions extends SqlCallOptions, BatchMode {}

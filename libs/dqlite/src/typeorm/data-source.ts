@@ -27,12 +27,8 @@ import {
   type OptimisticWrites,
 } from './transactions/optimistic/optimistic-transactions.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
-import {
-  checkAllowDifferences,
-  checkPortedFrom,
-  suggestPortedFrom,
-} from './values/ported/option-checks.js';
-import type { PortedFrom } from './values/dialect.js';
+import { checkAllowDifferences, chooseRules, suggestPortedFrom } from './choose-rules.js';
+import type { PortedFrom } from './values/value-type.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryCalls, type RetryCallOptions } from './transactions/retry-calls.js';
 import { IncrementManager } from './writes/increment-manager.js';
@@ -105,10 +101,10 @@ export class DqliteDataSource extends SqliteDataSource {
       });
     }
     checkReadOptions(options);
-    checkPortedFrom(options.portedFrom);
+    const rules = chooseRules(options.portedFrom);
     checkAllowDifferences(options.allowDifferences);
     checkIgnoredOptions(options);
-    super(options, engine);
+    super(options, engine, rules);
     this.sharedOptions = options;
   }
 

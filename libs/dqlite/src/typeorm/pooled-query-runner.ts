@@ -10,7 +10,6 @@ import { classify, type Statement } from '../sql/statement.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlExecutor, SqlResult, SqlRow } from '../engine/engine.js';
 import { BoundStatement } from '../sql/rewrites/bound-statement.js';
-import { rewrite } from '../sql/rewrites/rewrites.js';
 import { copyParameters } from '../values.js';
 import { errorAfterWrite } from './compat/autocommit.js';
 import { cacheable } from './compat/bigint-json.js';
@@ -21,15 +20,12 @@ import type { BuiltQuery, FollowedResult } from './writes/read-back.js';
 import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
 import type { TransactionLevel } from './transactions/transaction-level.js';
-import { portedFrom } from './values/dialect.js';
+import type { Definitions } from './values/value-rules.js';
 import { lockOptimisticCaller, outlivedTransaction } from './transactions/transaction-scope.js';
 import { TracedEngine } from './traced-engine.js';
 import { TransactionalQueryRunner } from './transactions/transactional-query-runner.js';
-import { toSqlParameters } from './values/parameters.js';
 import { convertRows, copyValues, parameterizedSql } from './compat/display-sql.js';
-import { truncate } from './values/ported/clear-table.js';
-import { dependsOnSchema, portedQuery } from './values/ported/sent-query.js';
-import { DEFINITIONS, type Definitions } from './values/ported/stored-calls.js';
+import { toEngineStatement, withOrigins } from './query-path.js';
 
 /** One statement of a batch. */
 export interface BatchedQuery {
@@ -138,7 +134,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   ): BoundStatement[] {
     try {
       const parts = queries.map(([sql, values]) =>
-        this.toEngineStatement(sql, values, definitions),
+        toEngineStatement([sql, values], this.dataSource, definitions),
       );
       return parts.length === 0 ? [NO_EFFECT] : parts;
     } catch (error) {
@@ -165,13 +161,14 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const rows = this.withQueryErrors(sql, values, () => {
       const options = this.readOptions({ ...currentOptions(), ...consistency });
       const open = (definitions?: Definitions): AsyncIterable<SqlRow> => {
-        const sent = this.toEngineStatement(sql, values, definitions);
-        return executor.stream(sent.sql, sent.parameters, options);
+        const sent = toEngineStatement([sql, values], this.dataSource, definitions);
+        return executor.stream(sent.sql, sent.parameters, withOrigins(options, [sent]));
       };
-      async function* openWithDefinitions(): AsyncGenerator<SqlRow> {
-        yield* open((await executor.run(DEFINITIONS, [], options)).rows);
+      async function* openWith(definitionsSql: string): AsyncGenerator<SqlRow> {
+        yield* open((await executor.run(definitionsSql, [], options)).rows);
       }
-      const source = this.needsDefinitions(sql, values) ? openWithDefinitions() : open();
+      const { definitions } = this.driver.rules;
+      const source = definitions?.areNeededBy([sql, values]) ? openWith(definitions.sql) : open();
       // The statement starts with the first read, which may come from a nested transaction.
       const readIn = this.levelOfRead();
       const level = readIn?.isWithin(createdIn) ? readIn : (createdIn ?? readIn);
@@ -198,13 +195,9 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 
   override clearTable(table: string, options?: { cascade?: boolean }): Promise<void> {
-    const from = portedFrom(this.dataSource);
-    const cascade = options?.cascade === true;
-    // TypeORM rejects `cascade` on MySQL, as it does on SQLite.
-    if (from === undefined || (cascade && from === 'mysql'))
-      return super.clearTable(table, options);
     this.disableLocalReads();
-    return truncate(this, from, table, cascade);
+    const cleared = this.driver.rules.clearTable?.(this, table, options?.cascade === true);
+    return cleared ?? super.clearTable(table, options);
   }
 
   private async execute(
@@ -212,7 +205,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     values: readonly unknown[],
     following?: readonly BuiltQuery[],
   ): Promise<QueryResult> {
-    const bound = this.toEngineStatement(given, values);
+    const bound = toEngineStatement([given, values], this.dataSource);
     const { sql, parsed: statement } = bound;
     if (this.isSingleUse && !this.isTransactionActive && changesConnectionState(statement)) {
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -239,7 +232,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       default: {
         const needsDefinitions = statement.kind !== 'ddl' && this.needsDefinitions(given, values);
         const bind: Bind<BoundStatement> = (definitions) =>
-          definitions ? this.toEngineStatement(given, values, definitions) : bound;
+          definitions ? toEngineStatement([given, values], this.dataSource, definitions) : bound;
         if (following?.length) return this.runFollowed(bind, following, needsDefinitions);
         const rebind = needsDefinitions && ((it?: Definitions) => statementCall(bind(it)));
         return this.toQueryResult(statement, await this.run(statementCall(bound), rebind));
@@ -256,7 +249,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const bind: Bind<BoundStatement[][]> = (definitions) => [
       [
         bindWrite(definitions),
-        ...following.map((it) => this.toEngineStatement(...it, definitions)),
+        ...following.map((it) => toEngineStatement(it, this.dataSource, definitions)),
       ],
     ];
     const [result] = await this.runBatch([], bind, needsDefinitions, { asOneWrite: true });
@@ -271,11 +264,15 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     let sent = call;
     const send = (): Promise<T> => this.runNow(sent);
     // Read the definitions every time, because another member can migrate or restore the database at any time.
-    const prepare = rebind
-      ? async (): Promise<void> => {
-          sent = rebind((await this.runNow(statementCall(new BoundStatement(DEFINITIONS)))).rows);
-        }
-      : undefined;
+    const { definitions } = this.driver.rules;
+    const prepare =
+      rebind && definitions
+        ? async (): Promise<void> => {
+            sent = rebind(
+              (await this.runNow(statementCall(new BoundStatement(definitions.sql)))).rows,
+            );
+          }
+        : undefined;
     if (level) return level[isRead ? 'read' : 'run'](this.createDeadline, send, prepare);
     const start = prepare ? () => prepare().then(send) : send;
     return outlivedTransaction(this.driver, this.createDeadline)?.then(start) ?? start();
@@ -362,21 +359,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     }
   }
 
-  /** Converts a TypeORM query into the statement that the engine receives. */
-  private toEngineStatement(
-    sql: string,
-    values: readonly unknown[],
-    definitions?: Definitions,
-  ): BoundStatement {
-    const from = portedFrom(this.dataSource);
-    const query = from
-      ? portedQuery([sql, values], this.dataSource, from, definitions)
-      : parameterizedSql(sql, values);
-    return rewrite(new BoundStatement(query.sql, toSqlParameters(query.values)), 'typeorm');
-  }
-
   private needsDefinitions(sql: string, values: readonly unknown[]): boolean {
-    return portedFrom(this.dataSource) !== undefined && dependsOnSchema([sql, values]);
+    return this.driver.rules.definitions?.areNeededBy([sql, values]) === true;
   }
 
   private requireTransaction(statement: string): TransactionLevel {
@@ -386,11 +370,12 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 }
 
-function statementCall({ sql, parameters, parsed }: BoundStatement): Call<SqlResult> {
+function statementCall(bound: BoundStatement): Call<SqlResult> {
+  const { sql, parameters, parsed } = bound;
   return {
     statement: parsed,
     isSingleRead: parsed.kind === 'read',
-    send: (executor, options) => executor.run(sql, parameters, options),
+    send: (executor, options) => executor.run(sql, parameters, withOrigins(options, [bound])),
   };
 }
 
@@ -407,10 +392,12 @@ function batchCall(
       return { sql, parameters, expectAffected, isContinuation: at > 0 };
     }),
   );
+  const all = bound.flat();
   return {
-    statement: (bound.flat().find(({ parsed }) => parsed.writes) ?? NO_EFFECT).parsed,
+    statement: (all.find(({ parsed }) => parsed.writes) ?? NO_EFFECT).parsed,
     isSingleRead: false,
-    send: (executor, options) => executor.batch(statements, { ...options, ...mode }),
+    send: (executor, options) =>
+      executor.batch(statements, withOrigins({ ...options, ...mode }, all)),
   };
 }
 

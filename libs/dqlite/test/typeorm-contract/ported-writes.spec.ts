@@ -3,7 +3,7 @@ import { Entity, PrimaryGeneratedColumn } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { isDqliteError } from '../../src/errors/index.js';
 import { InvalidValue } from '../../src/typeorm/values/parameters.js';
-import type { PortedFrom } from '../../src/typeorm/values/dialect.js';
+import type { PortedFrom } from '../../src/typeorm/values/value-type.js';
 import { raiseInvalid } from '../../src/typeorm/values/value-errors.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { seedTables, type Tables, WRITE_ENTITIES } from './ported-writes.fixture.js';

@@ -1,15 +1,14 @@
 /** A sequence: statements that run atomically, such as a write and a read of its row, or those of `batch()`. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import { copyParameters, type SqlParameter, type SqlValue } from '../../values.js';
+import {
+  copyParameters,
+  type SqlParameter,
+  type SqlStatement,
+  type SqlValue,
+} from '../../values.js';
 import { classify, type Statement } from '../../sql/statement.js';
 import type { QueryResult } from './exchanges.js';
 import type { ExecResult } from './statement-runner.js';
-
-/** A statement with the values of its parameters. */
-export interface SqlStatement {
-  readonly sql: string;
-  readonly parameters: readonly SqlParameter[];
-}
 
 /** One statement of a batch. */
 export interface SqlBatchStatement extends SqlStatement {

@@ -7,7 +7,7 @@ import { DqliteError } from '../../errors/index.js';
 import { clearInterval, setInterval } from '../../timers.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine.js';
 import { BoundStatement } from '../../sql/rewrites/bound-statement.js';
-import { rewrite } from '../../sql/rewrites/rewrites.js';
+import { rewriteToSend } from '../../sql/rewrites/rewrites.js';
 import type {
   Sqlite3Binding,
   Sqlite3Database,
@@ -74,7 +74,7 @@ export class SqliteHandle {
 
   async run(given: BoundStatement, options: SqlCallOptions = {}): Promise<SqlResult> {
     const { kind, returning } = given.parsed;
-    const statement = rewrite(given, 'sqlite');
+    const statement = rewriteToSend(given, 'sqlite', options);
     if (kind === 'write' && !returning) return this.write(statement, given.parsed, options);
     if (returning || kind === 'ddl') this.lastId = undefined;
     const rows = returning
@@ -101,7 +101,7 @@ export class SqliteHandle {
         reason: 'only statements that read can be streamed',
       });
     }
-    const statement = rewrite(given, 'sqlite');
+    const statement = rewriteToSend(given, 'sqlite', options);
     const columns = await this.columnsOf(statement, options);
     if (columns.length === 0) return;
     const exact = statement.with(withExactIntegers(statement.sql, columns));

@@ -1,6 +1,5 @@
-import type { SqlStatement } from '../../client/connection/sequence.js';
 import { classify, type Statement } from '../statement.js';
-import type { SqlParameter } from '../../values.js';
+import type { SqlParameter, SqlStatement } from '../../values.js';
 
 /** One SQL statement with its parameter values. Every rewrite takes and returns one. Immutable. */
 export class BoundStatement implements SqlStatement {

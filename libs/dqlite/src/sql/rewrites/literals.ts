@@ -1,7 +1,6 @@
 /** Writes parameter values into the SQL as literals, for values that a server or a driver cannot bind. */
-import type { SqlStatement } from '../../client/connection/sequence.js';
 import { findPlaceholders } from '../numbered-parameters.js';
-import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
+import { StoredReal, StoredText, type SqlParameter, type SqlStatement } from '../../values.js';
 
 const TWO_53 = 2 ** 53;
 

@@ -5,17 +5,11 @@
  * entries for its stage. The stages cannot be merged into one call, because the `SqlEngine` interface lies between
  * them: an application can implement that interface, and can call it without TypeORM.
  *
- * Two kinds of rewrite cannot be in the list:
- *
- * - Before it, `escapeQueryWithParameters()` in the TypeORM driver adjusts the output of query builders. It replaces
- *   `CURRENT_TIMESTAMP`, adds `onUpdate` assignments (`typeorm/compat/built-writes.ts`), and turns
- *   named parameters into `?` (`typeorm/compat/display-sql.ts`). This needs entity metadata, must not touch raw
- *   queries, and works on a template that is not valid SQL yet (`:...ids`).
- * - After it, the embedded engine runs a statement again in a different form if the result contains an integer that
- *   sqlite3 may have rounded (`../../engine/sqlite/exact-integers.ts`). This needs the result.
+ * `typeorm/query-path.ts` has the steps that precede them. After them, the embedded engine runs a statement again in a
+ * different form if the result contains an integer that sqlite3 may have rounded (`engine/sqlite/exact-integers.ts`).
  *
  * The client only removes the final semicolon and the surrounding comments, replaces `$n` with `?n`, and puts names in
- * backticks that SQLite could read as strings (`client/sql/quoted-names.ts`).
+ * backticks that SQLite could read as strings (`../quoted-names.ts`).
  */
 import type { BoundStatement } from './bound-statement.js';
 import { shortenColumnNames } from './column-names.js';
@@ -23,6 +17,13 @@ import { limitExpressionDepth } from './expression-depth.js';
 import { adaptToSqlite3, inlineNulStrings, limitParameterCount } from './parameter-rewrites.js';
 import { preserveStoredValues, type StoredColumns } from './stored-values.js';
 import { unwrapSubqueryLists } from './subquery-lists.js';
+import {
+  queryChannel,
+  type QueryMessage,
+  type QueryOrigins,
+  startOrigin,
+} from './query-channel.js';
+import { copyParameters } from '../../values.js';
 
 /**
  * Where a statement is rewritten.
@@ -41,17 +42,18 @@ export interface RewriteContext {
 
 type Rewrite = (statement: BoundStatement, context: RewriteContext) => BoundStatement;
 
-const REWRITES: Readonly<Record<Stage, readonly Rewrite[]>> = {
-  typeorm: [
+const REWRITES: Readonly<Record<Stage, readonly (readonly [name: string, apply: Rewrite])[]>> = {
+  typeorm: Object.entries<Rewrite>({
     // 1. Parenthesizes long AND and OR chains. This comes first because both engines need it, and because the lookup for
     // step 3 runs the statement as a subquery, which SQLite must be able to compile.
-    (statement) => statement.with(limitExpressionDepth(statement.sql)),
+    limitExpressionDepth: (statement) => statement.with(limitExpressionDepth(statement.sql)),
     // 2. Removes a redundant pair of parentheses, which changes the result in some versions of SQLite.
     unwrapSubqueryLists,
-  ],
-  dqlite: [
+  }),
+  dqlite: Object.entries<Rewrite>({
     // 3. Selects each column as an expression, so that the protocol does not convert its values.
-    (statement, { storedColumns }) => preserveStoredValues(statement, storedColumns),
+    preserveStoredValues: (statement, { storedColumns }) =>
+      preserveStoredValues(statement, storedColumns),
     // 4. Replaces column names that are too long for the protocol. This follows step 3, because the server sends the
     // names of the outermost SELECT, and step 3 adds one with the long names.
     shortenColumnNames,
@@ -63,22 +65,52 @@ const REWRITES: Readonly<Record<Stage, readonly Rewrite[]>> = {
     inlineNulStrings,
     // 6. Inlines parameters beyond 255. This follows step 5, so that it counts only the parameters that are still bound.
     limitParameterCount,
-  ],
-  sqlite: [
+  }),
+  sqlite: Object.entries<Rewrite>({
     // 7. Makes the changes that the client makes for dqlite.
-    (statement) => statement.with(statement.parsed.sentSql),
+    normalizeSql: (statement) => statement.with(statement.parsed.sentSql),
     // 8. Inlines the values that the sqlite3 package binds incorrectly.
     adaptToSqlite3,
-  ],
+  }),
 };
 
-/** Applies the rewrites of `stage`, in order. */
+/**
+ * Applies the rewrites of `stage`, in order.
+ *
+ * @param applied receives the names of those that change the SQL
+ */
 export function rewrite(
   statement: BoundStatement,
   stage: Stage,
   context: RewriteContext = {},
+  applied?: string[],
 ): BoundStatement {
   let current = statement;
-  for (const apply of REWRITES[stage]) current = apply(current, context);
+  for (const [name, apply] of REWRITES[stage]) {
+    const next = apply(current, context);
+    if (next.sql !== current.sql) applied?.push(name);
+    current = next;
+  }
   return current;
+}
+
+/** Applies the rewrites of an engine to a statement that it is about to send, and publishes the result. */
+export function rewriteToSend(
+  given: BoundStatement,
+  engine: Exclude<Stage, 'typeorm'>,
+  options: { readonly origins?: QueryOrigins } | undefined,
+  context?: RewriteContext,
+): BoundStatement {
+  const origin = startOrigin(given.sql, options?.origins?.get(given.parsed.sql));
+  const statement = rewrite(given, engine, context, origin?.rewrites);
+  if (origin === undefined) return statement;
+  const { sql, parameters } = statement;
+  const sentSql = engine === 'dqlite' ? statement.parsed.sentSql : sql;
+  if (sentSql !== sql) origin.rewrites.push('normalizeSql');
+  queryChannel.publish({
+    ...origin,
+    sentSql,
+    parameters: copyParameters(parameters),
+  } satisfies QueryMessage);
+  return statement;
 }

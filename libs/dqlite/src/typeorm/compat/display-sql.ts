@@ -5,15 +5,17 @@
 import type { ObjectLiteral } from 'typeorm';
 import { copyParameter, copyParameters } from '../../values.js';
 import { formatUtc, KeyValue } from '../values/parameters.js';
-import type { NamedStatement, RowConversion } from '../values/statement-plans.js';
+import type { NamedStatement, RowConversion } from '../values/value-rules.js';
 import { sqlCache } from '../../sql/sql-cache.js';
 import type { BuiltQuery, FollowedResult } from '../writes/read-back.js';
+import type { QueryOrigin } from '../../sql/rewrites/query-channel.js';
 
 interface Query {
   readonly sql: string;
   readonly values: readonly unknown[];
   readonly convertRow?: RowConversion | undefined;
   readonly original?: NamedStatement | undefined;
+  readonly origin?: QueryOrigin | undefined;
 }
 
 /** Keyed by the parameter array, because TypeORM passes that array to the query runner along with the display SQL. */
@@ -56,9 +58,9 @@ const templates = sqlCache((sql): Template => {
  * @returns the display SQL and its parameters
  */
 export function displaySql(
-  sql: string,
-  parameters: ObjectLiteral,
+  { sql, parameters }: NamedStatement,
   sent: NamedStatement = { sql, parameters },
+  origin?: QueryOrigin,
 ): [string, unknown[]] {
   const values: unknown[] = [];
   const display = replaceNames(sql, parameters, (value, isListed) => {
@@ -68,13 +70,16 @@ export function displaySql(
   });
   queries.set(values, {
     display: { sql: display, values: [...values] },
-    parameterized: withPlaceholders(sent),
+    parameterized: withPlaceholders(sent, origin),
   });
   return [display, values];
 }
 
 /** The parameterized form of a statement, with the values that its dates and byte arrays have now. */
-export function withPlaceholders({ sql, parameters, convertRow, original }: NamedStatement): Query {
+export function withPlaceholders(
+  { sql, parameters, convertRow, original }: NamedStatement,
+  origin?: QueryOrigin,
+): Query {
   const values: unknown[] = [];
   const text = replaceNames(sql, parameters, (value) => {
     if (value instanceof KeyValue) {
@@ -84,7 +89,7 @@ export function withPlaceholders({ sql, parameters, convertRow, original }: Name
     values.push(copyParameter(value));
     return '?';
   });
-  return { sql: text, values, convertRow, original };
+  return { sql: text, values, convertRow, original, origin };
 }
 
 /**
@@ -98,6 +103,12 @@ export function parameterizedSql(sql: string, values: readonly unknown[]): Query
     known.display.values.length === values.length &&
     known.display.values.every((value, index) => Object.is(value, values[index]));
   return isSame ? known.parameterized : { sql, values };
+}
+
+/** Records for the diagnostics channel that a result of {@link displaySql} has the SQL of an earlier find. */
+export function markCached(sql: string, values: readonly unknown[]): void {
+  const { origin } = parameterizedSql(sql, values);
+  if (origin) origin.isCached = true;
 }
 
 /** Copies the parameters of a statement that may have to wait. The copy has the same parameterized form. */

@@ -7,7 +7,7 @@
  */
 import type { ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { portedFrom } from '../values/dialect.js';
+import { rulesOf } from '../values/value-rules.js';
 import type { Builder } from './batched-builder.js';
 import { hasReturningClause } from './execute-hooks.js';
 import { reloadedColumns } from './update-query-builder.js';
@@ -85,7 +85,8 @@ function knownKey(
   if (map.queryType !== 'insert' || map.onIgnore || map.onUpdate) return undefined;
   if (given === undefined) return column.getEntityValue(map.locallyGenerated[row] ?? {});
   // PostgreSQL and MySQL can discard a given id.
-  const mayDiscard = column.generationStrategy === 'increment' && portedFrom(dataSource);
+  const mayDiscard =
+    column.generationStrategy === 'increment' && rulesOf(dataSource).discardsGivenIds;
   const isKept = column.isPrimary && !mayDiscard && given !== null && typeof given !== 'function';
   return isKept ? given : undefined;
 }

@@ -16,6 +16,8 @@ import { type BuiltInsert, insertAndRead, type Inserted } from '../writes/insert
 import { hasComputedValues } from '../writes/insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../writes/inserted-keys.js';
 import { type BuiltQuery, type EntityRows, withKeyColumns } from '../writes/read-back.js';
+import { isSetOnUpdate } from '../values/defaults.js';
+import { changedDates, type Upsert } from '../writes/upserts.js';
 
 /**
  * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert has
@@ -187,5 +189,17 @@ export class DqliteInsertQueryBuilder<
       (this.hasConflictClause ||
         hasComputedValues(reloaded, this.getInsertedColumns(), this.getValueSets()));
     return completingResult(write, all, showsRows ? all.filter(Boolean) : write.raw);
+  }
+}
+
+/** TypeORM ignores `skipUpdateIfNoValuesChanged` on SQLite, so the update would change the dates of an unchanged row. */
+export class SqliteInsertBuilder<E extends ObjectLiteral> extends DqliteInsertQueryBuilder<E> {
+  protected override createWriteExpression(): string {
+    const sql = super.createWriteExpression();
+    const { onUpdate, onIgnore, mainAlias } = this.expressionMap;
+    const { overwrite = [], skipUpdateIfNoValuesChanged }: Upsert = onUpdate ?? {};
+    const isSkipped = skipUpdateIfNoValuesChanged && !onIgnore && overwrite.length > 0;
+    if (!isSkipped || !mainAlias?.hasMetadata) return sql;
+    return [sql, ...changedDates(overwrite, mainAlias.metadata, isSetOnUpdate)].join(', ');
   }
 }

@@ -14,7 +14,6 @@ import { TableUtils } from 'typeorm/schema-builder/util/TableUtils.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { tokens } from '../../sql/sql-tokens.js';
 import { DqliteError } from '../../errors/index.js';
-import { adjustWrite } from './built-writes.js';
 import {
   declaredType,
   fromDriver,
@@ -33,20 +32,16 @@ import {
   requireSupportedType,
   sqliteCollation,
 } from '../values/mapped-types.js';
-import { codecOf, decodeValue, encodeValue } from '../values/codecs.js';
-import { exactTypeOf } from '../values/exact/column-checks.js';
-import { bindIncrement } from '../values/exact/increments.js';
+import { codecOf, decodeValue, encodeValue, exactTypeOf } from '../values/codecs.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { JoinedQueryRunner } from '../transactions/joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
 import { PreparedValue } from '../values/parameters.js';
-import { portStatement } from '../values/statement-plans.js';
-import { typeName } from '../values/ported/declarations.js';
-import { portedFrom } from '../values/dialect.js';
+import type { ValueRules } from '../values/value-rules.js';
 import { currentOptions } from '../query-options.js';
 import { ambientLevel } from '../transactions/transaction-scope.js';
 import { copyParameter } from '../../values.js';
-import { displaySql } from './display-sql.js';
+import { bindBuilderQuery } from '../query-path.js';
 
 /** TypeORM's default for its date columns, which has only seconds. */
 const TYPEORM_NOW_DEFAULT = "datetime('now')";
@@ -61,18 +56,12 @@ export class PooledDriver extends AbstractSqliteDriver {
   constructor(
     dataSource: DataSource,
     private readonly source: SqlEngine | (() => SqlEngine),
+    readonly rules: ValueRules,
   ) {
     super(dataSource);
     this.supportedDataTypes = [...this.supportedDataTypes, 'bool', 'citext', ...OWN_TYPES];
     this.withLengthColumnTypes = [...this.withLengthColumnTypes, ...OWN_TYPES];
-    // Accept the weaker levels of the original database, because every transaction is serializable.
-    if (portedFrom(dataSource)) {
-      this.supportedIsolationLevels = [
-        ...this.supportedIsolationLevels,
-        'READ COMMITTED',
-        'REPEATABLE READ',
-      ];
-    }
+    this.supportedIsolationLevels = [...this.supportedIsolationLevels, ...rules.isolationLevels];
     this.mappedDataTypes = {
       ...this.mappedDataTypes,
       createDateDefault: NOW,
@@ -129,8 +118,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     // SQLite auto-increments only a column that is declared exactly `integer`.
     if (isIncremented(column) && (isBigint(column) || /int/.test(String(type)))) return 'integer';
     // Declare a decimal as real. Any other numeric type stores 10.00 as an integer, which divides without a remainder.
-    const database = portedFrom(this.dataSource);
-    if (database !== undefined && typeName(column, database) === 'decimal') return 'real';
+    if (this.rules.typeName?.(column) === 'decimal') return 'real';
     if (type === BigInt) return 'bigint';
     if (typeof type === 'function' && type.prototype instanceof Uint8Array) return 'blob';
     return mappedType(type) ?? declaredType(super.normalizeType(column));
@@ -193,13 +181,9 @@ export class PooledDriver extends AbstractSqliteDriver {
     return super.prepareHydratedValue(fromDriver(value, column), column);
   }
 
-  /** Returns the same SQL as the base class. See {@link displaySql} for the SQL that is sent. */
+  /** Returns the same SQL as the base class. See `display-sql.ts` for the SQL that is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
-    const { dataSource } = this;
-    const given = { sql, parameters };
-    const bound = portedFrom(dataSource) ? given : bindIncrement(given);
-    const adjusted = { ...bound, sql: adjustWrite(bound.sql, dataSource.entityMetadatas) };
-    return displaySql(sql, parameters, portStatement(adjusted, dataSource));
+    return bindBuilderQuery({ sql, parameters }, this.dataSource);
   }
 
   /**

@@ -1,9 +1,9 @@
 /** Does what TypeORM's drivers do around every statement: logging, notifying subscribers, and wrapping errors. */
 import { QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
-import { toError } from '../../errors/index.js';
+import { isDqliteError, toError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
-import { toDriverError } from '../values/ported/driver-errors.js';
+import { rulesOf } from '../values/value-rules.js';
 
 /**
  * Runs a statement. Its error becomes the `driverError` of a `QueryFailedError`.
@@ -78,7 +78,9 @@ export function toQueryFailedError(
   parameters: unknown[],
   thrown: unknown,
 ): QueryFailedError {
-  const error = toDriverError(toError(thrown), runner, sql, parameters);
+  const error = isDqliteError(thrown)
+    ? rulesOf(runner.dataSource).toDriverError(thrown, runner, [sql, parameters])
+    : toError(thrown);
   runner.dataSource.logger.logQueryError(error, sql, parameters, runner);
   return new QueryFailedError(sql, parameters, error);
 }

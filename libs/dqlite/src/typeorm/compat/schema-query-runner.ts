@@ -9,10 +9,12 @@ import { flatten, keyword, nameOf, textOf } from '../../sql/sql-tree.js';
 import type { SqlEngine, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { ENUM_TYPE, sqliteCollation } from '../values/mapped-types.js';
+import type { ValueRules } from '../values/value-rules.js';
 
 /** The parts of `PooledDriver` that its query runners use. */
 export interface EngineDriver extends AbstractSqliteDriver {
   readonly engine: SqlEngine;
+  readonly rules: ValueRules;
   describeColumn(column: TableColumn, metadata: ColumnMetadata | undefined): void;
 }
 

@@ -16,17 +16,16 @@ import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialE
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
-import { requireRowCounts } from '../values/ported/limits.js';
-import { portedFrom } from '../values/dialect.js';
+import { rulesOf } from '../values/value-rules.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { sentSql } from './display-sql.js';
 import { storedCondition } from './finds/find-conditions.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
-import { createInsertBuilder } from './ported-insert-builders.js';
 import { withColumnNames } from './property-names.js';
 import { disableLocalReads } from './schema-query-runner.js';
 import { singleRowOrder, singleRowQuery, withChanges } from './finds/single-row-find.js';
 import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
+import { SqliteInsertBuilder } from './insert-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
 /** Up to 100 ids. A larger page gains little from preparing, and could exceed the limit on parameters. */
@@ -41,7 +40,10 @@ export class DqliteSelectQueryBuilder<
 
   override insert(): InsertQueryBuilder<Entity> {
     this.expressionMap.queryType = 'insert';
-    return createInsertBuilder<Entity>(this);
+    return (
+      rulesOf(this.dataSource).createInsertBuilder?.<Entity>(this) ??
+      new SqliteInsertBuilder<Entity>(this)
+    );
   }
 
   override update(): UpdateQueryBuilder<Entity>;
@@ -56,7 +58,10 @@ export class DqliteSelectQueryBuilder<
     updateSet?: QueryDeepPartialEntity<Entity>,
   ): UpdateQueryBuilder<Entity>;
   override update(...args: readonly unknown[]): UpdateQueryBuilder<ObjectLiteral> {
-    return new DqliteUpdateQueryBuilder(Reflect.apply(super.update, this, args));
+    const source: UpdateQueryBuilder<ObjectLiteral> = Reflect.apply(super.update, this, args);
+    return (
+      rulesOf(this.dataSource).createUpdateBuilder?.(source) ?? new DqliteUpdateQueryBuilder(source)
+    );
   }
 
   override delete(): DeleteQueryBuilder<Entity> {
@@ -68,11 +73,11 @@ export class DqliteSelectQueryBuilder<
   }
 
   override softDelete(): SoftDeleteQueryBuilder<Entity> {
-    return new DqliteSoftDeleteQueryBuilder<Entity>(super.softDelete());
+    return softDeleteBuilder(super.softDelete());
   }
 
   override restore(): SoftDeleteQueryBuilder<Entity> {
-    return new DqliteSoftDeleteQueryBuilder<Entity>(super.restore());
+    return softDeleteBuilder(super.restore());
   }
 
   override getQueryAndParameters(): [string, unknown[]] {
@@ -81,7 +86,7 @@ export class DqliteSelectQueryBuilder<
 
   /** Applications embed the result in plain SQL, which `portedFrom` does not convert. */
   protected forCaller(display: [string, unknown[]]): [string, unknown[]] {
-    return portedFrom(this.dataSource) === undefined ? display : sentSql(display);
+    return rulesOf(this.dataSource).convertsRows ? sentSql(display) : display;
   }
 
   /** The caller gets no values, so the SQL must not have the parameters that `portedFrom` adds. */
@@ -123,7 +128,8 @@ export class DqliteSelectQueryBuilder<
    */
   protected override mergeExpressionMap(changes: Partial<QueryExpressionMap>): this {
     const condition = changes.extraAppendedAndWhereCondition;
-    if (!condition || portedFrom(this.dataSource)) return super.mergeExpressionMap(changes);
+    if (!condition || rulesOf(this.dataSource).convertsRows)
+      return super.mergeExpressionMap(changes);
     const bind = (id: string, at: number): string => {
       this.setParameter(`orm_distinct_id_${at}`, Number(id));
       return `:orm_distinct_id_${at}`;
@@ -151,7 +157,7 @@ export class DqliteSelectQueryBuilder<
   protected override createLimitOffsetExpression(): string {
     const { limit, offset, take, skip } = this.expressionMap;
     // With a join, TypeORM applies `take` and `skip` in a builder of its own, which wraps this query.
-    if (portedFrom(this.dataSource)) requireRowCounts(limit, offset, take, skip);
+    rulesOf(this.dataSource).checkRowCounts?.(limit, offset, take, skip);
     return super.createLimitOffsetExpression();
   }
 
@@ -188,15 +194,21 @@ export class DqliteSelectQueryBuilder<
   }
 }
 
-// TypeORM declares this method private. It counts the distinct concatenations of the selected columns, which omits
-// every row with a NULL, as MySQL does. PostgreSQL counts those rows. `portedFrom` rejects `||` on some columns.
+function softDeleteBuilder<E extends ObjectLiteral>(
+  source: SoftDeleteQueryBuilder<E>,
+): SoftDeleteQueryBuilder<E> {
+  return (
+    rulesOf(source.dataSource).createSoftDeleteBuilder?.(source) ??
+    new DqliteSoftDeleteQueryBuilder(source)
+  );
+}
+
+// TypeORM declares this method private. It counts the distinct concatenations of the selected columns.
 Object.defineProperty(DqliteSelectQueryBuilder.prototype, 'computeDistinctCountExpression', {
   value(this: SelectQueryBuilder<ObjectLiteral>, columns: readonly string[]): string {
-    const database = columns.length > 1 ? portedFrom(this.dataSource) : undefined;
-    const values = columns.map((column) => {
-      if (database === undefined) return column;
-      return database === 'mysql' ? `nullif(quote(${column}), 'NULL')` : `quote(${column})`;
-    });
+    const { countedValueSql } = rulesOf(this.dataSource);
+    const values =
+      countedValueSql && columns.length > 1 ? columns.map(countedValueSql) : [...columns];
     return SelectQueryBuilder.prototype['computeDistinctCountExpression'].call(this, values);
   },
 });

@@ -2,13 +2,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { DataSource, type EntityMetadata } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
-import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { SqlEngine } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
-import { typeName } from '../values/ported/declarations.js';
 import { checkEntities } from '../values/entity-checks.js';
-import { correctEntity } from '../values/ported/functions.js';
-import { type PortedFrom, portedFrom } from '../values/dialect.js';
+import { rulesOf, type ValueRules } from '../values/value-rules.js';
 import { allowBigintKeys } from './bigint-json.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
 import { indexLoadedSubjects } from './loaded-subjects.js';
@@ -25,10 +22,11 @@ export class SqliteDataSource extends DataSource {
   constructor(
     options: Omit<BaseDataSourceOptions, 'type' | 'poolSize'>,
     engine: SqlEngine | (() => SqlEngine),
+    rules: ValueRules,
   ) {
     checkMembers();
     super({ ...options, ...POSE_AS_SQLITE });
-    this.driver = new PooledDriver(this, engine);
+    this.driver = new PooledDriver(this, engine, rules);
     allowBigintKeys();
     indexLoadedSubjects();
   }
@@ -82,10 +80,8 @@ function adaptEntity(entity: EntityMetadata): void {
   }
   // Drop the schema, which SQLite lacks. With one, TypeORM omits the foreign keys from the table's migration.
   delete entity.schema;
-  const database = portedFrom(entity.dataSource);
-  if (database !== undefined) correctEntity(entity, database);
+  rulesOf(entity.dataSource).adaptEntity?.(entity);
   for (const column of entity.columns) {
-    if (database !== undefined) adaptPortedColumn(column, database);
     const strategy: unknown = column.generationStrategy;
     if (strategy === 'identity') {
       column.generationStrategy = 'increment';
@@ -102,14 +98,5 @@ function adaptEntity(entity: EntityMetadata): void {
     if ((type === 'json' || type === 'jsonb') && typeof text === 'string') {
       column.default = (): string => `'${text}'`;
     }
-  }
-}
-
-function adaptPortedColumn(column: ColumnMetadata, database: PortedFrom): void {
-  const type = typeName(column, database) ?? String(column.type);
-  // Drop the option on other types, as the original database does. On SQLite, TypeORM would declare the column as text.
-  if (type !== 'enum') delete column.enum;
-  if (database === 'mysql' && /^(?:char|varchar|text|uuid|enum|simple-\w+)$/.test(type)) {
-    column.collation ??= column.charset === 'binary' ? 'binary' : 'utf8mb4_0900_ai_ci';
   }
 }

@@ -1,7 +1,6 @@
 /** Completes the entities of an UPDATE with the rows that it stored. */
 import {
   type ObjectLiteral,
-  QueryFailedError,
   type QueryResult,
   type QueryRunner,
   UpdateQueryBuilder,
@@ -19,11 +18,6 @@ import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './finds/find-conditions.js';
 import { withColumnNames } from './property-names.js';
 import { isSetOnUpdate } from '../values/defaults.js';
-import { DqliteError } from '../../errors/index.js';
-import { difference, requireAllowed } from '../values/differences.js';
-import { requireRowCounts } from '../values/ported/limits.js';
-import { portedFrom } from '../values/dialect.js';
-import { uniqueKeysOf } from '../values/ported/violations.js';
 import {
   type BuiltQuery,
   queryAll,
@@ -36,12 +30,7 @@ export class DqliteUpdateQueryBuilder<
   Entity extends ObjectLiteral,
 > extends UpdateQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    try {
-      return finishResult(this, await executeWrite(this, () => super.execute()));
-    } catch (error) {
-      const what = isDuplicate(error) ? orderedKeyUpdate(this) : undefined;
-      throw what ? new DqliteError('MISUSE', { what, reason: UNORDERED }, { cause: error }) : error;
-    }
+    return finishResult(this, await executeWrite(this, () => super.execute()));
   }
 
   protected override obtainQueryRunner(): QueryRunner {
@@ -49,23 +38,6 @@ export class DqliteUpdateQueryBuilder<
     return writingRunner(this, runner, (update) =>
       updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
     );
-  }
-
-  protected override createWhereExpression(): string {
-    const where = super.createWhereExpression();
-    if (!isFromMysql(this) || !this.expressionMap.limit) return where;
-    const table = this.getTableName(this.getMainTableName());
-    return limitedWhere(this, `${table}${where}${super.createOrderByExpression()}`);
-  }
-
-  protected override createOrderByExpression(): string {
-    const what = orderedKeyUpdate(this);
-    if (what !== undefined) requireAllowed(this.dataSource, [difference(what, UNORDERED)]);
-    return isFromMysql(this) ? '' : super.createOrderByExpression();
-  }
-
-  protected override createLimitExpression(): string {
-    return isFromMysql(this) ? '' : super.createLimitExpression();
   }
 
   protected override createReturningExpression(type: ReturningType): string {
@@ -98,21 +70,6 @@ export class DqliteSoftDeleteQueryBuilder<
     );
   }
 
-  protected override createWhereExpression(): string {
-    const where = super.createWhereExpression();
-    if (!isFromMysql(this) || !this.expressionMap.limit) return where;
-    const table = this.getTableName(this.getMainTableName());
-    return limitedWhere(this, `${table}${where}${super.createOrderByExpression()}`);
-  }
-
-  protected override createOrderByExpression(): string {
-    return isFromMysql(this) ? '' : super.createOrderByExpression();
-  }
-
-  protected override createLimitExpression(): string {
-    return isFromMysql(this) ? '' : super.createLimitExpression();
-  }
-
   protected override createReturningExpression(type: ReturningType): string {
     return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
@@ -127,38 +84,6 @@ export class DqliteSoftDeleteQueryBuilder<
   ): WhereClauseCondition {
     return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
-}
-
-function isFromMysql({ dataSource }: QueryBuilder<ObjectLiteral>): boolean {
-  return portedFrom(dataSource) === 'mysql';
-}
-
-const UNORDERED =
-  'SQLite cannot update rows in a given order, so it can report a temporary duplicate; update them one at a time, or move them to unused values first';
-
-function isDuplicate(error: unknown): boolean {
-  return error instanceof QueryFailedError && Reflect.get(error, 'code') === 'ER_DUP_ENTRY';
-}
-
-/** Describes an update whose order matters. That is the case only for a unique key, which is checked after each row. */
-function orderedKeyUpdate(builder: QueryBuilder<ObjectLiteral>): string | undefined {
-  const { mainAlias, valuesSet = {}, orderBys, limit } = builder.expressionMap;
-  if (!isFromMysql(builder) || Object.keys(orderBys).length === 0 || limit === 1) return undefined;
-  const isComputed = (value: unknown): boolean => typeof value === 'function';
-  // Without an entity, any column may be unique.
-  const name = mainAlias?.hasMetadata
-    ? uniqueKeysOf(mainAlias.metadata)
-        .flat()
-        .find((column) => isComputed(column.getEntityValue(valuesSet)))?.propertyPath
-    : Object.entries(valuesSet).find(([, value]) => isComputed(value))?.[0];
-  const table = mainAlias?.hasMetadata ? mainAlias.metadata.tableName : mainAlias?.tablePath;
-  return name && `orderBy() in an update that computes the unique column ${name} of ${table}`;
-}
-
-/** SQLite's UPDATE has no ORDER BY and LIMIT, so a subquery selects the rows. */
-function limitedWhere({ expressionMap }: QueryBuilder<ObjectLiteral>, source: string): string {
-  requireRowCounts(expressionMap.limit);
-  return ` WHERE _rowid_ IN (SELECT _rowid_ FROM ${source} LIMIT ${expressionMap.limit})`;
 }
 
 /** Runs the UPDATE, followed by a read of the columns that TypeORM reloads for the entities of `whereEntity()`. */

@@ -3,7 +3,6 @@ import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError } from '../../errors/index.js';
 import type { EngineDriver } from '../compat/schema-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
-import { portedFrom } from '../values/dialect.js';
 import type { TransactionLevel } from './transaction-level.js';
 import { transactionScopes } from './transaction-scope.js';
 import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';
@@ -45,7 +44,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
    * That does not apply in a callback or a subscriber that has received this runner, where it is in a transaction too.
    */
   private rejectIndependentTransaction(): void {
-    if (portedFrom(this.dataSource) === undefined) return;
+    if (!this.driver.rules.hasIndependentRunners) return;
     if (transactionScopes.find(({ runner }) => runner === this)) return;
     throw new DqliteError('STATEMENT_REFUSED', {
       statement: 'The transaction of a new query runner',

@@ -6,16 +6,16 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { toDate } from './column-types.js';
 import { ApplyValueTransformers, DateUtils } from '../compat/utilities.js';
 import { InvalidValue } from './parameters.js';
-import { createValueType } from './ported/declarations.js';
-import { portedFrom } from './dialect.js';
 import type { ValueType } from './value-type.js';
 import { arrayCodec, isValidDate } from './arrays.js';
 import { type Codec, mappedType } from './mapped-types.js';
+import { type ExactType, isExact } from './exact/exact-type.js';
+import { rulesOf } from './value-rules.js';
 
 const INTEGER_TYPE = /^(?:tiny|small|medium)?int(?:eger|2|4)?$/;
 
 const codecs = new WeakMap<ColumnMetadata, Codec | undefined>();
-const valueTypes = new WeakMap<ColumnMetadata, ValueType | undefined>();
+const types = new WeakMap<ColumnMetadata, ValueType | undefined>();
 
 /** @returns undefined if TypeORM's own conversion for SQLite applies */
 export function codecOf(column: ColumnMetadata): Codec | undefined {
@@ -23,20 +23,23 @@ export function codecOf(column: ColumnMetadata): Codec | undefined {
   return codecs.get(column);
 }
 
+/** The type that the rules of the column's data source give it. */
+export function columnTypeOf(column: ColumnMetadata): ValueType | undefined {
+  if (!types.has(column))
+    types.set(column, rulesOf(column.entityMetadata.dataSource).createColumnType(column));
+  return types.get(column);
+}
+
 /** The column's conversion under `portedFrom`, if it has one. */
 export function valueTypeOf(column: ColumnMetadata): ValueType | undefined {
-  if (valueTypes.has(column)) return valueTypes.get(column);
-  const { dataSource, tableType } = column.entityMetadata;
-  const database = portedFrom(dataSource);
-  // The type of such a column is that of its SQL, and TypeORM only guesses it from the property.
-  const isGuessed =
-    (tableType === 'view' || column.isVirtualProperty) &&
-    (column.type === Number || column.type === String);
-  const isConverted =
-    database !== undefined && !isGuessed && !(column.isArray && serializesItself(column));
-  const type = isConverted ? createValueType(column, database) : undefined;
-  valueTypes.set(column, type);
-  return type;
+  const type = columnTypeOf(column);
+  return isExact(type) ? undefined : type;
+}
+
+/** The column's checks without `portedFrom`, if it needs any. */
+export function exactTypeOf(column: ColumnMetadata): ExactType | undefined {
+  const type = columnTypeOf(column);
+  return isExact(type) ? type : undefined;
 }
 
 /** Whether the column stores its array as JSON through a codec. */
@@ -50,6 +53,14 @@ export function encodeValue(value: unknown, column: ColumnMetadata, codec: Codec
   return transformed === null || transformed === undefined
     ? transformed
     : codec.encode(codec.prepare ? codec.prepare(transformed) : transformed);
+}
+
+/** Applies the column's codec to the operand of a find operator. */
+export function encodeOperand(value: unknown, column: ColumnMetadata): unknown {
+  const codec = codecOf(column);
+  if (codec === undefined || value === null || value === undefined) return value;
+  // Leave an unknown enum member as it is. It matches no row, as in MySQL, or is an old value that a migration replaces.
+  return column.enum && !column.isArray ? value : codec.encode(value);
 }
 
 /** The inverse of {@link encodeValue}. */
@@ -84,7 +95,7 @@ function createCodec(column: ColumnMetadata): Codec | undefined {
 }
 
 /** Whether TypeORM or the column's transformer already turns an array into text. */
-function serializesItself(column: ColumnMetadata): boolean {
+export function serializesItself(column: ColumnMetadata): boolean {
   if (/^(?:simple-\w+|jsonb?)$/.test(String(column.type))) return true;
   try {
     return !Array.isArray(transformTo([], column));

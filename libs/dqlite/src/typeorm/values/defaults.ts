@@ -4,7 +4,7 @@ import { isPunctuation, tokens, unquoteString } from '../../sql/sql-tokens.js';
 import { toLiteral } from '../../sql/rewrites/literals.js';
 import { NOW, toDate } from './column-types.js';
 import { formatUtc, InvalidValue } from './parameters.js';
-import { familyOf } from './ported/stored-forms.js';
+import { familyOf } from './families.js';
 import { localTimeOf, timestampSql } from './times.js';
 import type { ValueType } from './value-type.js';
 import { parseBoolean } from './arrays.js';

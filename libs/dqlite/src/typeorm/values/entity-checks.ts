@@ -7,8 +7,7 @@ import {
 } from 'typeorm';
 import { foldName } from '../../sql/sql-names.js';
 import { DqliteError } from '../../errors/index.js';
-import { warnAboutIgnored } from '../ignored-options.js';
-import { portedFrom } from './dialect.js';
+import { rulesOf } from './value-rules.js';
 
 /** @throws DqliteError `MISUSE` if a constraint would not be enforced, or if queries would read other rows */
 export function checkEntities(dataSource: DataSource): void {
@@ -21,29 +20,14 @@ export function checkEntities(dataSource: DataSource): void {
         'SQLite cannot enforce it; remove it, and check the condition in a trigger or in a transaction',
     });
   }
-  if (portedFrom(dataSource) !== 'postgres') return;
-  for (const entity of dataSource.entityMetadatas) {
-    const { name, tableMetadataArgs, uniques } = entity;
-    if (tableMetadataArgs.materialized) {
-      warnAboutIgnored(
-        `The option 'materialized' of the view ${name}`,
-        'SQLite computes a view for each query; store the rows in a table if they must not change',
-      );
-    }
-    for (const { columns } of uniques.filter(({ deferrable }) => deferrable)) {
-      warnAboutIgnored(
-        `The option 'deferrable' of the unique constraint ${name}(${columns.map((it) => it.propertyPath).join(', ')})`,
-        'SQLite checks the constraint at once, after each row',
-      );
-    }
-  }
 }
 
 /** Several entities may map one table. But SQLite has no schemas, and ignores the letter case of a table's name. */
 function rejectMergedTables(dataSource: DataSource): void {
-  const database = portedFrom(dataSource);
+  const { dialect } = rulesOf(dataSource);
   const pathOf = ({ schema = 'public', tableName }: EntityMetadata): string =>
-    (database === 'mysql' ? '' : `${schema}.`) + (database ? tableName : foldName(tableName));
+    (dialect === 'mysql' ? '' : `${schema}.`) +
+    (dialect === 'sqlite' ? foldName(tableName) : tableName);
   const owners = new Map<string, EntityMetadata>();
   for (const entity of dataSource.entityMetadatas) {
     // Skip a child, which has the table of its parent.

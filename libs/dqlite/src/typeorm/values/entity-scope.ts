@@ -2,21 +2,18 @@
 import type { DataSource, EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { NOW } from './column-types.js';
-import { valueTypeOf } from './codecs.js';
-import { exactTypeOf } from './exact/column-checks.js';
-import { ExactWalker } from './exact/exact-walker.js';
+import { columnTypeOf, valueTypeOf } from './codecs.js';
 import { InvalidValue } from './parameters.js';
 import { requireAllowed } from './differences.js';
-import type { Dialect } from './dialect.js';
-import { PortedWalker } from './ported/ported-walker.js';
 import { columnNamed, type Columns, Scope } from './scope.js';
 import { StatementEditor } from './statement-editor.js';
-import type { StatementWalker } from './statement-walker.js';
-import { familyOf } from './ported/stored-forms.js';
+import { familyOf } from './families.js';
 import { parseNodes } from './syntax.js';
+import { rulesOf } from './value-rules.js';
 
-export function entityScope({ entityMetadatas }: DataSource, database: Dialect): Scope {
-  const scope = new Scope(database);
+export function entityScope(dataSource: DataSource): Scope {
+  const { entityMetadatas } = dataSource;
+  const scope = new Scope(rulesOf(dataSource).dialect);
   // The root of an inheritance hierarchy has the columns of its children.
   for (const entity of entityMetadatas.filter(({ tableType }) => tableType !== 'entity-child')) {
     let columns: Columns | undefined;
@@ -26,10 +23,6 @@ export function entityScope({ entityMetadatas }: DataSource, database: Dialect):
     scope.tables.set(name, () => (columns ??= [...(other?.() ?? []), ...columnsOf(entity, scope)]));
   }
   return scope;
-}
-
-export function walkerFor({ database }: Scope, editor: StatementEditor): StatementWalker {
-  return database === 'sqlite' ? new ExactWalker(editor) : new PortedWalker(editor);
 }
 
 function columnsOf(entity: EntityMetadata, scope: Scope): Columns {
@@ -42,7 +35,7 @@ function columnsOf(entity: EntityMetadata, scope: Scope): Columns {
       let defaultSql: string | undefined;
       return {
         name: column.databaseName,
-        type: valueTypeOf(column) ?? exactTypeOf(column) ?? source?.type,
+        type: columnTypeOf(column) ?? source?.type,
         isNullable: column.isNullable || isView,
         origin: isView ? source?.origin : column,
         isSqlite: source?.isSqlite,
@@ -83,7 +76,7 @@ function viewColumns(
   // Register an empty list first, because a view that a migration creates may select from itself.
   scope.tables.set(tablePath.toLowerCase(), () => []);
   const editor = new StatementEditor(sql, 'view');
-  const columns = walkerFor(scope, editor).visit(parseNodes(sql), scope);
+  const columns = rulesOf(dataSource).createWalker(editor).visit(parseNodes(sql), scope);
   requireAllowed(dataSource, editor.differences);
   return columns;
 }

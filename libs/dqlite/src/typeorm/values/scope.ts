@@ -2,7 +2,7 @@
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { Nodes, SqlNode } from '../../sql/sql-tree.js';
 import type { InvalidValue } from './parameters.js';
-import type { Dialect } from './dialect.js';
+import type { Dialect } from './value-type.js';
 import type { ValueType } from './value-type.js';
 
 /** A column of a table or of a result. */

@@ -3,9 +3,9 @@ import { keyword, type Nodes, split, type SqlNode } from '../../sql/sql-tree.js'
 import { unquoteString } from '../../sql/sql-tokens.js';
 import { quoteAlways } from '../../sql/sql-names.js';
 import { resolve } from './expression-types.js';
-import { type Columns, type Scope, UNKNOWN } from './scope.js';
+import { type Column, type Columns, type Scope, UNKNOWN } from './scope.js';
 import type { StatementEditor } from './statement-editor.js';
-import { identifier } from './syntax.js';
+import { branchesOf, clausesOf, identifier } from './syntax.js';
 
 /** A word that is followed by an operand, and therefore not by an alias. */
 const OPERATOR = /^(?:AND|OR|NOT|IS|IN|LIKE|GLOB|MATCH|ESCAPE|FROM|COLLATE|OVER|INTERVAL)$/;
@@ -62,4 +62,18 @@ function nameCall(item: Nodes, { database }: Scope, editor: StatementEditor): st
   const name = database === 'postgres' ? call.text.toLowerCase() : text.replaceAll('"', '`');
   editor.wrap(item, '', ` AS ${quoteAlways(name)}`);
   return name;
+}
+
+/** The expressions that the query of INSERT ... SELECT selects for each column. */
+export function* selectedValues(
+  columns: Columns,
+  query: Nodes,
+): Generator<[Column | undefined, Nodes]> {
+  for (const [, list] of clausesOf(query).filter(([name]) => name === 'SELECT')) {
+    const items = selectedItems(list);
+    // Skip a list with `*`, whose positions are unknown.
+    if (items.length !== columns.length) continue;
+    for (const [at, { expression }] of items.entries())
+      for (const branch of branchesOf(expression)) yield [columns[at], branch];
+  }
 }

@@ -10,6 +10,10 @@ export type Derivation = (parameters: ObjectLiteral) => unknown;
 
 type Conversion = (value: unknown) => unknown;
 
+/** The parameters that TypeORM and we create are converted, and an upsert assigns the values of its INSERT. */
+export const CONVERTED =
+  /^(?::(?:orm|ported)_param_\d+|json\(:orm_param_\d+\)|NULL|EXCLUDED\.(?:\w+|["`][^"`]+["`]))$/i;
+
 interface Edit {
   readonly end: number;
   readonly text: string;

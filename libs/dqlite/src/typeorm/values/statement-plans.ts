@@ -2,30 +2,21 @@
  * Applies the conversions of the column types to the statements of query builders. It works on the finished SQL, so it
  * also covers subqueries, and the queries that TypeORM builds for pagination and relations.
  */
-import type { DataSource, EntityMetadata, ObjectLiteral } from 'typeorm';
-import { contentsOf, flatten, keyword, type Nodes } from '../../sql/sql-tree.js';
+import type { DataSource, EntityMetadata } from 'typeorm';
+import { keyword, type Nodes } from '../../sql/sql-tree.js';
 import { statementFilter } from './exact/statement-filter.js';
 import { type Difference, requireAllowed } from './differences.js';
-import { entityScope, walkerFor } from './entity-scope.js';
-import type { StoredCalls } from './ported/functions.js';
-import { portedFrom } from './dialect.js';
+import { entityScope } from './entity-scope.js';
+import {
+  type NamedStatement,
+  type RowConversion,
+  rulesOf,
+  type ValueRules,
+} from './value-rules.js';
 import type { Columns, Scope } from './scope.js';
 import { sqlCache } from '../../sql/sql-cache.js';
 import { type Derivation, StatementEditor } from './statement-editor.js';
-import { callsIn } from './ported/stored-calls.js';
 import { parseNodes } from './syntax.js';
-
-/** Replaces the stored values in a row with those that the original database's driver returns. */
-export type RowConversion = (row: Record<string, unknown>) => void;
-
-/** A statement with named parameters. */
-export interface NamedStatement {
-  readonly sql: string;
-  readonly parameters: ObjectLiteral;
-  readonly convertRow?: RowConversion | undefined;
-  /** The statement before its conversion. */
-  readonly original?: NamedStatement;
-}
 
 /** Everything that depends only on the SQL. */
 interface Plan {
@@ -36,26 +27,29 @@ interface Plan {
   readonly convertRow?: RowConversion | undefined;
 }
 
+/** Changes a statement before the walker does. */
+export type Preparation = (nodes: Nodes, editor: StatementEditor) => void;
+
 const UNCHANGED: Plan = { sql: '', parameters: new Map(), differences: [], results: [] };
 
 interface Planner {
   readonly schema: Scope;
-  plan(sql: string, stored?: StoredCalls): Plan;
+  plan(sql: string, prepare?: Preparation): Plan;
 }
 
 const planners = new WeakMap<readonly EntityMetadata[], Planner>();
 
 /**
- * @param stored the calls that must keep the form that they have in the schema
+ * @param prepare if it is given, the plan is not cached
  * @throws DqliteError `MISUSE` if the statement relies on an order or an operation that SQLite cannot reproduce,
  * or `RESULT_MAY_DIFFER` if that affects only some data
  */
-export function portStatement(
+export function convertValues(
   statement: NamedStatement,
   dataSource: DataSource,
-  stored?: StoredCalls,
+  prepare?: Preparation,
 ): NamedStatement {
-  const plan = plannerOf(dataSource).plan(statement.sql, stored);
+  const plan = plannerOf(dataSource).plan(statement.sql, prepare);
   if (plan === UNCHANGED) return statement;
   requireAllowed(dataSource, plan.differences);
   const parameters =
@@ -77,40 +71,34 @@ export function columnsOfView({ dataSource, tablePath }: EntityMetadata): Column
 function plannerOf(dataSource: DataSource): Planner {
   let planner = planners.get(dataSource.entityMetadatas);
   if (planner === undefined) {
-    const database = portedFrom(dataSource);
-    const schema = entityScope(dataSource, database ?? 'sqlite');
-    const needsPlan = database ? undefined : statementFilter(dataSource.entityMetadatas);
-    const plans = sqlCache((sql) => (needsPlan?.(sql) === false ? UNCHANGED : planOf(sql, schema)));
+    const rules = rulesOf(dataSource);
+    const schema = entityScope(dataSource);
+    const needsPlan = rules.convertsRows ? undefined : statementFilter(dataSource.entityMetadatas);
+    const plans = sqlCache((sql) =>
+      needsPlan?.(sql) === false ? UNCHANGED : planOf(sql, schema, rules),
+    );
     planner = {
       schema,
-      plan: (sql, stored) => (stored ? planOf(sql, schema, stored) : plans.memo(sql)),
+      plan: (sql, prepare) => (prepare ? planOf(sql, schema, rules, prepare) : plans.memo(sql)),
     };
     planners.set(dataSource.entityMetadatas, planner);
   }
   return planner;
 }
 
-function planOf(sql: string, schema: Scope, stored?: StoredCalls): Plan {
+function planOf(sql: string, schema: Scope, rules: ValueRules, prepare?: Preparation): Plan {
   const nodes = parseNodes(sql);
   const isWrite = nodes.some((node) => /^(?:INSERT|UPDATE|DELETE)$/.test(keyword(node)));
   const editor = new StatementEditor(sql, isWrite ? 'write' : 'query');
-  if (stored) keepStoredCalls(nodes, stored, editor);
-  const results = walkerFor(schema, editor).visit(nodes, schema);
+  prepare?.(nodes, editor);
+  const results = rules.createWalker(editor).visit(nodes, schema);
   return {
     sql: editor.editedTextOf(nodes, { start: 0, end: sql.length }),
     parameters: editor.parameters,
     differences: editor.differences,
     results,
-    convertRow: schema.database === 'sqlite' ? undefined : rowConversion(results),
+    convertRow: rules.convertsRows ? rowConversion(results) : undefined,
   };
-}
-
-/** The schema converts no arguments. Quotes around a function's name keep `correctFunctions()` from changing the call. */
-function keepStoredCalls(nodes: Nodes, stored: StoredCalls, editor: StatementEditor): void {
-  for (const [name, list] of callsIn(flatten(nodes)).toReversed()) {
-    if (stored.get(list.start) === 'written') editor.wrap([name], '"', '"');
-    if (stored.has(list.start)) editor.freeze(contentsOf(list));
-  }
 }
 
 function rowConversion(results: Columns): RowConversion {

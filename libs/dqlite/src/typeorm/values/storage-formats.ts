@@ -4,8 +4,7 @@
  */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { isBigint } from './column-types.js';
-import { typeName } from './ported/declarations.js';
-import { portedFrom } from './dialect.js';
+import { rulesOf } from './value-rules.js';
 import { codecOf, isArrayColumn, valueTypeOf } from './codecs.js';
 
 const IMPLIED_FORMATS: readonly (readonly [types: RegExp, format: string])[] = [
@@ -49,7 +48,6 @@ function elementFormat(column: ColumnMetadata): string {
   // Only a codec rounds a value to the scale when it reads it.
   const scale = (valueTypeOf(column)?.declaration ?? (codecOf(column) && column))?.scale;
   if (implied === 'number' && scale !== undefined && !column.isArray) return `decimal(${scale})`;
-  const database = portedFrom(dataSource);
-  const ported = (database && typeName(column, database)) ?? '';
+  const ported = rulesOf(dataSource).typeName?.(column) ?? '';
   return NORMALIZED_TYPES.test(ported) ? ported : implied;
 }

@@ -1,9 +1,14 @@
-/** The conversion of one column type of PostgreSQL or MySQL, and the helpers that all conversions share. */
+/** The conversion of one column type, and the helpers that all conversions share. */
 import { DateUtils } from '../compat/utilities.js';
 import type { Codec } from './mapped-types.js';
 import { type InvalidKind, InvalidValue } from './parameters.js';
-import type { Dialect } from './dialect.js';
 import { raiseInvalid } from './value-errors.js';
+
+/** The database that an application was written for. */
+export type PortedFrom = 'postgres' | 'mysql';
+
+/** The database whose results a query must have. It is `sqlite` without the option `portedFrom`. */
+export type Dialect = PortedFrom | 'sqlite';
 
 /** A column as the original database declares it. */
 export interface Declaration {

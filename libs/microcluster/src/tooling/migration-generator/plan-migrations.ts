@@ -1,5 +1,5 @@
 /** Compares the entities with the result of the migrations, and plans the migrations that are missing. */
-import { portedFrom } from '@microcluster/dqlite/internal';
+import { rulesOf } from '@microcluster/dqlite/internal';
 import { QueryFailedError, type DataSource, type EntityMetadata, type QueryRunner } from 'typeorm';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { kindOf, type MigrationKind } from '../../settings/migration-marks.js';
@@ -115,7 +115,7 @@ class Planner {
     const users = await objectsUsing(runner, stored, droppedColumns(stored, declared));
     const obsolete = users.filter(({ type }) => type !== 'view');
     const target = targetSchema(stored, declared, obsolete);
-    const isPorted = portedFrom(runner.dataSource) !== undefined;
+    const isPorted = rulesOf(runner.dataSource).dialect !== 'sqlite';
     const formats = compareFormats([stored, target], entities, history, isPorted);
     const drops = reviewDrops(history, entities, stored, request.acceptDrop ?? []);
     const trees = newTrees(entities, stored);

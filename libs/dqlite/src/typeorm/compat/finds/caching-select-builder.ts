@@ -30,6 +30,7 @@ import { areFindMethodsOriginal, hasOwnFindMethod } from './find-methods.js';
 import { RecordedFind } from './recorded-find.js';
 import { DqliteSelectQueryBuilder } from '../select-query-builder.js';
 import { mainAliasOf } from './single-row-find.js';
+import { markCached } from '../display-sql.js';
 
 type Joins = SelectQueryBuilder<ObjectLiteral>['joins'];
 
@@ -247,6 +248,7 @@ export class CachingSelectQueryBuilder<
       const [sql, values] = this.forCaller(
         this.dataSource.driver.escapeQueryWithParameters(find.sql, parameters),
       );
+      markCached(sql, values);
       const { records } = await runner.query(sql, values, true);
       return await find.hydrate<Entity>(records, runner, given);
     } finally {

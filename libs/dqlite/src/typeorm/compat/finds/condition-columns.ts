@@ -3,10 +3,8 @@ import type { EntityMetadata, ObjectLiteral, QueryBuilder } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { RelationMetadata } from 'typeorm/metadata/RelationMetadata.js';
 import { quoteAlways } from '../../../sql/sql-names.js';
-import { valueTypeOf } from '../../values/codecs.js';
-import { exactTypeOf } from '../../values/exact/column-checks.js';
-import type { ConditionColumn } from '../../values/ported/operators.js';
-import { portedFrom } from '../../values/dialect.js';
+import { exactTypeOf, valueTypeOf } from '../../values/codecs.js';
+import { type ConditionColumn, rulesOf } from '../../values/value-rules.js';
 import { columnsOfView, resultsOf } from '../../values/statement-plans.js';
 import { columnNamed } from '../../values/scope.js';
 import type { ValueType } from '../../values/value-type.js';
@@ -26,7 +24,7 @@ interface Source {
  * @returns undefined if the path names no column of an entity. With `portedFrom`, it may also name one of a subquery.
  */
 export function conditionColumn(builder: Builder, path: string): ConditionColumn | undefined {
-  const isPorted = portedFrom(builder.dataSource) !== undefined;
+  const isPorted = rulesOf(builder.dataSource).dialect !== 'sqlite';
   for (const source of sourcesOf(builder)) {
     const { alias, entity } = source;
     const prefix = builder.expressionMap.aliasNamePrefixingEnabled ? `${alias}.` : '';

@@ -12,7 +12,7 @@ import {
 import type { Alias } from 'typeorm/query-builder/Alias.js';
 import type { JoinAttribute } from 'typeorm/query-builder/JoinAttribute.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
-import { portedFrom } from '../../values/dialect.js';
+import { rulesOf } from '../../values/value-rules.js';
 
 type Builder = SelectQueryBuilder<ObjectLiteral>;
 type Changes = {
@@ -39,7 +39,7 @@ export function singleRowOrder(builder: Builder): OrderByCondition | undefined {
   if (map.take !== 1 || map.skip || joins.length === 0 || !mainAlias?.hasMetadata) return undefined;
   const { cache } = dataSource.options;
   const isCached = map.cache ?? (typeof cache === 'object' && cache.alwaysEnabled);
-  if (isCached || portedFrom(dataSource)) return undefined;
+  if (isCached || rulesOf(dataSource).convertsRows) return undefined;
   if (!joins.every(joinsOneRow) || !isPlainSelect(map)) return undefined;
 
   const columns = columnsOf(map);

@@ -1,25 +1,17 @@
 /** Chooses the checks of a column. */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { mappedType } from '../mapped-types.js';
-import { portedFrom } from '../dialect.js';
 import type { Declaration } from '../value-type.js';
 import type { ExactType } from './exact-type.js';
 import { exactDecimal, exactInteger } from './numbers.js';
 import { exactDate, exactTime, exactTimestamp } from './times.js';
 
-const types = new WeakMap<ColumnMetadata, ExactType | undefined>();
-
-/** @returns undefined with `portedFrom`, and for a column whose values need no check */
-export function exactTypeOf(column: ColumnMetadata): ExactType | undefined {
-  if (!types.has(column)) types.set(column, createType(column));
-  return types.get(column);
-}
-
-function createType(column: ColumnMetadata): ExactType | undefined {
+/** @returns undefined for a column whose values need no check */
+export function createExactType(column: ColumnMetadata): ExactType | undefined {
   const { entityMetadata: entity, isArray, isVirtualProperty } = column;
   // SQL determines the values of a view and of a virtual column, and TypeORM declares an enum as text.
   const isPlain = entity.tableType !== 'view' && !isVirtualProperty && !isArray && !column.enum;
-  if (!isPlain || portedFrom(entity.dataSource) !== undefined) return undefined;
+  if (!isPlain) return undefined;
   const type: unknown = mappedType(column.type) ?? column.type;
   const declare = (name: string): Declaration => ({
     database: 'sqlite',

@@ -6,7 +6,7 @@ import { InvalidValue } from '../parameters.js';
 import { resolve } from '../expression-types.js';
 import type { Scope } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
-import { familyOf } from '../ported/stored-forms.js';
+import { familyOf } from '../families.js';
 import { branchesOf, type Comparison, isList } from '../syntax.js';
 import { type ExactType, hasWideBounds, isExact } from './exact-type.js';
 

@@ -1,10 +1,11 @@
 /** Converts and checks the values that the application's SQL compares directly with a column, or assigns to one. */
 import { is, type Nodes, split } from '../../../sql/sql-tree.js';
-import { CONVERTED, selectedValues } from '../ported/assignments.js';
+import { selectedValues } from '../select-list.js';
+import { CONVERTED } from '../statement-editor.js';
 import { resolve } from '../expression-types.js';
 import type { Column, Columns, Scope } from '../scope.js';
 import { StatementWalker } from '../statement-walker.js';
-import { familyOf } from '../ported/stored-forms.js';
+import { familyOf } from '../families.js';
 import { branchesOf, comparisonsIn } from '../syntax.js';
 import { Comparisons } from './comparisons.js';
 import { type ExactType, isExact } from './exact-type.js';

@@ -1,5 +1,5 @@
 /** `increment()` and `decrement()` write their amount into the SQL, which would be parsed and prepared for each amount. */
-import type { NamedStatement } from '../statement-plans.js';
+import type { NamedStatement } from '../value-rules.js';
 
 const INCREMENT =
   /^(UPDATE "[^"]+" SET ("[^"]+") = \2 [+-] )( ?-?\d[\d.]*(?:e[+-]?\d+)?)(?=, "| WHERE )/;

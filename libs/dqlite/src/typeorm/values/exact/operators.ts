@@ -1,14 +1,30 @@
 /** Converts the operands of a find operator. */
 import { FindOperator, In, Raw } from 'typeorm';
 import { InvalidValue } from '../parameters.js';
-import { type ExactType, hasWideBounds } from './exact-type.js';
+import { type ExactType, hasWideBounds, isExact } from './exact-type.js';
+import { codecOf, encodeOperand } from '../codecs.js';
+import type { Subject } from '../value-rules.js';
 
-/**
- * @param operator a comparison without a nested operator
- * @param bind creates a parameter and returns its placeholder
- * @returns the operator itself if its operands need no conversion
- */
-export function exactOperator(
+/** The operators whose operands are values of the column. */
+const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;
+
+export function convertOperator(
+  operator: FindOperator<unknown>,
+  { path, found, bind }: Subject,
+): FindOperator<unknown> {
+  const { type, value, useParameter, multipleParameters } = operator;
+  if (!COMPARISON.test(type)) return operator;
+  if (isExact(found?.type)) return exactOperator(operator, found.type, path, bind);
+  const column = found?.column;
+  if (column === undefined || codecOf(column) === undefined) return operator;
+  const stored =
+    multipleParameters && Array.isArray(value)
+      ? value.map((it) => encodeOperand(it, column))
+      : encodeOperand(value, column);
+  return new FindOperator(type, stored, useParameter, multipleParameters);
+}
+
+function exactOperator(
   operator: FindOperator<unknown>,
   column: ExactType,
   path: string,

@@ -4,7 +4,7 @@
  */
 import type { EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { exactTypeOf } from './column-checks.js';
+import { exactTypeOf } from '../codecs.js';
 
 const OWN_PARAMETER = String.raw`(?<!\d):(?!(?:\.\.\.)?orm_)[\w.]`;
 const LONG_NUMBER = String.raw`[\d.]{16}`;

@@ -7,11 +7,12 @@ import { defaultInUtc, holdsTime, localLiteralOf } from '../defaults.js';
 import { resolve } from '../expression-types.js';
 import { keepExtractedType } from './json-values.js';
 import { type Column, type Columns, type Scope, UNKNOWN } from '../scope.js';
-import { selectedItems } from '../select-list.js';
+import { selectedValues } from '../select-list.js';
 import { serializedType } from './serialized.js';
-import type { StatementEditor } from '../statement-editor.js';
-import { familyOf, operandSql } from './stored-forms.js';
-import { branchesOf, clausesOf } from '../syntax.js';
+import { CONVERTED, type StatementEditor } from '../statement-editor.js';
+import { familyOf } from '../families.js';
+import { operandSql } from './stored-forms.js';
+import { branchesOf } from '../syntax.js';
 import { isUtc, timestampSql } from '../times.js';
 import { untranslated } from './untranslated.js';
 import { raiseInvalid } from '../value-errors.js';
@@ -22,10 +23,6 @@ import {
   needs,
   type ValueType,
 } from '../value-type.js';
-
-/** The parameters that TypeORM and we create are converted, and an upsert assigns the values of its INSERT. */
-export const CONVERTED =
-  /^(?::(?:orm|ported)_param_\d+|json\(:orm_param_\d+\)|NULL|EXCLUDED\.(?:\w+|["`][^"`]+["`]))$/i;
 
 /**
  * @param previous SQL for the value that is replaced
@@ -101,20 +98,6 @@ export function convertSelectedValues(
   for (const [column, value] of selectedValues(columns, query)) {
     const type = assignedType(column);
     if (type) editor.convert(value, type.encode);
-  }
-}
-
-/** The expressions that the query of INSERT ... SELECT selects for each column. */
-export function* selectedValues(
-  columns: Columns,
-  query: Nodes,
-): Generator<[Column | undefined, Nodes]> {
-  for (const [, list] of clausesOf(query).filter(([name]) => name === 'SELECT')) {
-    const items = selectedItems(list);
-    // Skip a list with `*`, whose positions are unknown.
-    if (items.length !== columns.length) continue;
-    for (const [at, { expression }] of items.entries())
-      for (const branch of branchesOf(expression)) yield [columns[at], branch];
   }
 }
 

@@ -5,7 +5,7 @@ import { toQueryFailedError } from '../../compat/query-events.js';
 import { quoteAlways } from '../../../sql/sql-names.js';
 import { type BuiltQuery, queryAll } from '../../writes/read-back.js';
 import { withDriverFields } from './driver-errors.js';
-import type { PortedFrom } from '../dialect.js';
+import type { PortedFrom } from '../value-type.js';
 
 const REFERENCING_TABLES = `SELECT DISTINCT t.name FROM sqlite_master t, pragma_foreign_key_list(t.name) k
   WHERE t.type = 'table' AND k."table" = ? COLLATE NOCASE AND t.name <> k."table" COLLATE NOCASE`;

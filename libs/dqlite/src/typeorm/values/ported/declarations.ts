@@ -5,7 +5,7 @@ import { arrayCodec } from '../arrays.js';
 import { InvalidValue } from '../parameters.js';
 import { jsonType } from './json.js';
 import { booleanType, decimalType, floatType, integerType, yearType } from '../numbers.js';
-import type { PortedFrom } from '../dialect.js';
+import type { PortedFrom } from '../value-type.js';
 import {
   bytesType,
   enumType,
@@ -16,6 +16,8 @@ import {
 } from './strings.js';
 import { dateType, timestampType, timeType } from '../times.js';
 import { checked, type Declaration, needs, type ValueType, valueType } from '../value-type.js';
+import { serializesItself } from '../codecs.js';
+import type { DeclaredColumn } from '../value-rules.js';
 
 type Conversion = (column: Declaration) => ValueType;
 
@@ -60,10 +62,7 @@ const MYSQL_LENGTHS: readonly (readonly [types: RegExp, length: number])[] = [
 ];
 
 /** The name of the column's type in {@link TYPES}. */
-export function typeName(
-  column: { readonly type?: unknown; readonly precision?: number | null; readonly scale?: number },
-  database: PortedFrom,
-): string | undefined {
+export function typeName(column: DeclaredColumn, database: PortedFrom): string | undefined {
   const { type, precision, scale } = column;
   if (type === 'real') return database === 'postgres' ? 'float' : 'double';
   if (type === 'float' && scale === undefined) {
@@ -78,6 +77,11 @@ export function createValueType(
   column: ColumnMetadata,
   database: PortedFrom,
 ): ValueType | undefined {
+  // The type of such a column is that of its SQL, and TypeORM only guesses it from the property.
+  const isGuessed =
+    (column.entityMetadata.tableType === 'view' || column.isVirtualProperty) &&
+    (column.type === Number || column.type === String);
+  if (isGuessed || (column.isArray && serializesItself(column))) return undefined;
   const name = typeName(column, database);
   const type = name === undefined ? undefined : TYPES[name]?.[0](declare(column, database, name));
   if (type === undefined) return undefined;

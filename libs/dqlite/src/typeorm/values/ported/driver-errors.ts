@@ -1,11 +1,12 @@
 /** Gives an error the code and the fields that it would have from the pg or mysql2 driver. */
 import type { QueryRunner } from 'typeorm';
-import { DqliteError, type DqliteErrorCode, isDqliteError } from '../../../errors/index.js';
+import { DqliteError } from '../../../errors/index.js';
 import { parameterizedSql } from '../../compat/display-sql.js';
 import { InvalidValue } from '../parameters.js';
-import { type PortedFrom, portedFrom } from '../dialect.js';
+import type { Query } from '../value-rules.js';
+import type { PortedFrom } from '../value-type.js';
 import { NOT_TRANSLATED, suggestsOtherDialect } from './untranslated.js';
-import { raisedInvalid } from '../value-errors.js';
+import { computedValueError, copyError, raisedInvalid } from '../value-errors.js';
 import { mayBeTemporary, type Violation, violationOf } from './violations.js';
 import { parseWrite, type Write } from './written-values.js';
 
@@ -34,20 +35,17 @@ const SQLITE_CONSTRAINT_NOTNULL = 1299;
 
 /** @returns `error` itself if it means the same in every database */
 export function toDriverError(
-  error: Error,
+  error: DqliteError,
+  from: PortedFrom,
   runner: QueryRunner,
-  sql: string,
-  parameters: readonly unknown[],
+  [sql, parameters]: Query,
 ): Error {
-  const from = portedFrom(runner.dataSource);
-  if (!isDqliteError(error)) return error;
   const { code, message } = error;
-  const raised = code === 'SQL' ? raisedInvalid(message) : undefined;
-  if (from === undefined) return raised ? computedValueError(error, raised) : error;
+  const raised = raisedInvalid(error);
   if (code === 'CONSTRAINT') return toViolationError(error, from, runner, sql, parameters);
   if (raised?.kind === 'null') {
     const reason = `NOT NULL constraint failed: ${raised.reason}`;
-    const notNull = Object.assign(copy(error, 'CONSTRAINT', reason), {
+    const notNull = Object.assign(copyError(error, 'CONSTRAINT', reason), {
       sqliteCode: SQLITE_CONSTRAINT_NOTNULL,
     });
     return toViolationError(notNull, from, runner, sql, parameters);
@@ -55,14 +53,10 @@ export function toDriverError(
   if (raised !== undefined)
     return withDriverFields(computedValueError(error, raised), from, raised);
   const text = suggestsOtherDialect(message) ? `${message}. ${NOT_TRANSLATED}` : message;
-  if (code !== 'INVALID_PARAMETER') return text === message ? error : copy(error, code, text);
+  if (code !== 'INVALID_PARAMETER') return text === message ? error : copyError(error, code, text);
   const invalid = parameterizedSql(sql, parameters).values.find((it) => it instanceof InvalidValue);
   const kind = invalid && message.endsWith(invalid.reason) ? invalid.kind : 'syntax';
-  return withDriverFields(copy(error, code, text), from, { kind });
-}
-
-function computedValueError(error: DqliteError, { reason }: InvalidValue): DqliteError {
-  return copy(error, 'INVALID_PARAMETER', `A computed value cannot be stored: ${reason}`);
+  return withDriverFields(copyError(error, code, text), from, { kind });
 }
 
 function toViolationError(
@@ -82,9 +76,14 @@ function toViolationError(
     const advice =
       "SQLite cannot defer the constraint, so the duplicate may be temporary; move the row to an unused value first, and remove the option 'deferrable'";
     // Keep the driver's code, because the duplicate may also be real.
-    return withDriverFields(copy(error, 'MISUSE', `${message}. ${advice}`), from, violation, write);
+    return withDriverFields(
+      copyError(error, 'MISUSE', `${message}. ${advice}`),
+      from,
+      violation,
+      write,
+    );
   }
-  return withDriverFields(copy(error, code, message), from, violation, write);
+  return withDriverFields(copyError(error, code, message), from, violation, write);
 }
 
 /** Replaces the error's `code`, and keeps the catalog's code in `dqliteCode`. */
@@ -104,11 +103,6 @@ export function withDriverFields(
 }
 
 /** The client may still hold the original, for example as the failure of a transaction. */
-function copy(error: DqliteError, code: DqliteErrorCode, message: string): DqliteError {
-  // The template of CONSTRAINT adds no text.
-  return Object.assign(new DqliteError('CONSTRAINT', { reason: message }, error), { code });
-}
-
 /** A value is known if every row of the statement has the same one. */
 function valuesOf({ kind, table, columns }: Violation, write: Write | undefined): string[] {
   const rows = kind !== 'referenced' && write?.table === table?.toLowerCase() ? write?.rows : [];

@@ -6,7 +6,7 @@ import type { EntityMetadata } from 'typeorm';
 import { findPlaceholders } from '../../../sql/numbered-parameters.js';
 import { quoteAlways } from '../../../sql/sql-names.js';
 import { flatten, is, itemsOf, keyword, type Nodes, split } from '../../../sql/sql-tree.js';
-import type { PortedFrom } from '../dialect.js';
+import type { PortedFrom } from '../value-type.js';
 import { selectedItems } from '../select-list.js';
 import { sqlCache } from '../../../sql/sql-cache.js';
 import { StatementEditor } from '../statement-editor.js';

@@ -1,32 +1,17 @@
 /** Replaces the find operators that mean something else on SQLite. The operands of the others are converted later. */
-import { type DataSource, Equal, type FindOperator, In, Not, Raw } from 'typeorm';
+import { Equal, type FindOperator, In, Not, Raw } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { sqliteCollation } from '../mapped-types.js';
 import { InvalidValue } from '../parameters.js';
 import { quoteAlways } from '../../../sql/sql-names.js';
 import { difference, requireAllowed } from '../differences.js';
 import { type Folding, likeToGlob, MAX_PATTERN_BYTES, textToGlob } from './patterns.js';
-import type { PortedFrom } from '../dialect.js';
-import type { ValueType } from '../value-type.js';
+import type { PortedFrom } from '../value-type.js';
 import { uniqueKeysOf } from './violations.js';
+import type { Subject as AnySubject } from '../value-rules.js';
 
-export interface ConditionColumn {
-  /** The entity's column. For a view or a subquery, it is the column that provides the values, if there is one. */
-  readonly column: ColumnMetadata | undefined;
-  readonly type: ValueType | undefined;
-  /** Whether the value comes from an expression, which has no collation in SQLite. */
-  readonly isComputed: boolean;
-}
-
-/** What a find operator is applied to. */
-export interface Subject {
-  readonly dataSource: DataSource;
+interface Subject extends AnySubject {
   readonly database: PortedFrom;
-  /** The property, or an expression such as the subquery of a virtual column. */
-  readonly path: string;
-  readonly found: ConditionColumn | undefined;
-  /** Creates a parameter and returns its placeholder. */
-  readonly bind: (value: unknown) => string;
 }
 
 type Operator = FindOperator<unknown>;

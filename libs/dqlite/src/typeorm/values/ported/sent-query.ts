@@ -2,13 +2,14 @@
 import type { DataSource } from 'typeorm';
 import { findPlaceholders } from '../../../sql/numbered-parameters.js';
 import { parameterizedSql, withPlaceholders } from '../../compat/display-sql.js';
-import { correctFunctions } from './functions.js';
-import type { PortedFrom } from '../dialect.js';
-import { portStatement } from '../statement-plans.js';
-import { type Definitions, findStoredCalls, HAS_CALL } from './stored-calls.js';
+import { correctFunctions, type StoredCalls } from './functions.js';
+import type { PortedFrom } from '../value-type.js';
+import { convertValues } from '../statement-plans.js';
+import { callsIn, findStoredCalls, HAS_CALL } from './stored-calls.js';
 import { rejectCasts } from './untranslated.js';
-
-type Query = readonly [sql: string, values: readonly unknown[]];
+import { contentsOf, flatten, type Nodes } from '../../../sql/sql-tree.js';
+import type { StatementEditor } from '../statement-editor.js';
+import type { Definitions, Query, SentQuery } from '../value-rules.js';
 
 /** Ignores the calls that the conversions of a query builder have added. */
 export function dependsOnSchema([sql, values]: Query): boolean {
@@ -20,7 +21,7 @@ export function portedQuery(
   dataSource: DataSource,
   database: PortedFrom,
   definitions: Definitions = [],
-): { sql: string; values: readonly unknown[] } {
+): SentQuery {
   rejectCasts(given[0]);
   const { sql, values, original } = parameterizedSql(...given);
   if (definitions.length === 0 || !dependsOnSchema(given))
@@ -39,6 +40,18 @@ export function portedQuery(
   const sent =
     stored.size === 0
       ? { sql, values }
-      : withPlaceholders(portStatement(original, dataSource, stored));
+      : withPlaceholders(
+          convertValues(original, dataSource, (nodes, editor) =>
+            keepStoredCalls(nodes, stored, editor),
+          ),
+        );
   return { sql: correctFunctions(sent.sql, database), values: sent.values };
+}
+
+/** The schema converts no arguments. Quotes around a function's name keep `correctFunctions()` from changing the call. */
+function keepStoredCalls(nodes: Nodes, stored: StoredCalls, editor: StatementEditor): void {
+  for (const [name, list] of callsIn(flatten(nodes)).toReversed()) {
+    if (stored.get(list.start) === 'written') editor.wrap([name], '"', '"');
+    if (stored.has(list.start)) editor.freeze(contentsOf(list));
+  }
 }

@@ -1,15 +1,15 @@
 /** The types that TypeORM or a transformer serializes. Only the values that SQL assigns to them need a conversion. */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { parseJson } from './json.js';
-import { portedFrom } from '../dialect.js';
+import { rulesOf } from '../value-rules.js';
 import { checked, needs, parameterText, type ValueType, valueType } from '../value-type.js';
 
 /** @returns undefined for one of SQLite's own types */
 export function serializedType(column: ColumnMetadata): ValueType | undefined {
   const { entityMetadata: entity, isArray } = column;
   const type = String(column.type);
-  const database = portedFrom(entity.dataSource);
-  if (database === undefined || !(isArray || type.startsWith('simple-'))) return undefined;
+  const database = rulesOf(entity.dataSource).dialect;
+  if (!isArray && !type.startsWith('simple-')) return undefined;
   const declaration = {
     database,
     name: `${entity.name}.${column.propertyPath}`,

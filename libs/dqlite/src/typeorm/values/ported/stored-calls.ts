@@ -15,11 +15,12 @@ import {
   type SqlNode,
 } from '../../../sql/sql-tree.js';
 import { correctFunctions, type StoredCalls } from './functions.js';
-import type { PortedFrom } from '../dialect.js';
+import type { PortedFrom } from '../value-type.js';
 import { selectedItems } from '../select-list.js';
 import { sqlCache } from '../../../sql/sql-cache.js';
 import { StatementEditor } from '../statement-editor.js';
 import { clausesOf, identifier, parseNodes } from '../syntax.js';
+import type { Definitions } from '../value-rules.js';
 
 export const HAS_CALL = /\b(?:round|concat)\s*\(/i;
 
@@ -31,9 +32,6 @@ export const DEFINITIONS = `SELECT sql, CASE WHEN type IN ('table', 'index') THE
     ELSE (SELECT json_group_array(name) FROM sqlite_master WHERE type IN ('table', 'view')) END AS tables
   FROM sqlite_master WHERE sql LIKE '%round%' OR sql LIKE '%concat%' OR instr(sql, '|| '''')')
   ORDER BY instr('table trigger index view', type), name`;
-
-/** The result of {@link DEFINITIONS}. */
-export type Definitions = readonly (readonly unknown[])[];
 
 /** The tokens of an expression, without quotes, qualifiers and parentheses. */
 type Terms = readonly string[];

@@ -18,9 +18,7 @@ import type { StatementEditor } from '../statement-editor.js';
 import { isUtc } from '../times.js';
 import { untranslated } from './untranslated.js';
 import { checked, type Declaration, needs, type ValueType } from '../value-type.js';
-
-/** The types of one family can be compared with each other. */
-export type Family = 'timestamp' | 'date' | 'time' | 'json' | 'array' | 'number' | 'text';
+import { type Family, familyOf } from '../families.js';
 
 /**
  * What an operation does with a value. A family means that it converts the value to a type of that family.
@@ -58,15 +56,6 @@ interface Treatment {
 const AS_STORED: Treatment = {};
 const READS_TEXT = /^(?:text|search|concatenation)$/;
 
-const FAMILIES: readonly (readonly [types: RegExp, family: Family])[] = [
-  [/^(?:datetime|timestamp)/, 'timestamp'],
-  [/^date$/, 'date'],
-  [/^time/, 'time'],
-  [/json/, 'json'],
-  [/^array$/, 'array'],
-  [/^(?:\w*int|integer|year|boolean|decimal|float|double|number)$/, 'number'],
-];
-
 const ADVICE: Readonly<Record<Family, string>> = {
   timestamp:
     "SQLite stores it as UTC text; use date(column, 'localtime') for its day, datetime(day, 'utc') for the start of a day, datetime('now', '-7 days') for a relative time, strftime() for text, and use julianday() for a difference",
@@ -78,15 +67,6 @@ const ADVICE: Readonly<Record<Family, string>> = {
   number: 'SQLite would print the value differently; use printf() or CASE',
   text: "SQLite would use the member's text instead of its position; use CASE",
 };
-
-export function familyOf({ declaration }: ValueType): Family {
-  return FAMILIES.find(([types]) => types.test(declaration.type))?.[1] ?? 'text';
-}
-
-/** Whether the stored text differs from the text that the original database prints. */
-export function isEncoded(type: ValueType | undefined): boolean {
-  return type !== undefined && /^(?:timestamp|json|array)$/.test(familyOf(type));
-}
 
 /**
  * @param value the SQL of the column's value

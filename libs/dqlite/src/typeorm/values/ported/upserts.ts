@@ -1,38 +1,17 @@
 /** The conflict clause that makes an upsert behave as on PostgreSQL or MySQL. */
 import type { EntityMetadata } from 'typeorm';
-import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../../errors/index.js';
 import { NOW } from '../column-types.js';
 import { isSetOnUpdate } from '../defaults.js';
 import { quoteAlways } from '../../../sql/sql-names.js';
 import { primaryKeyName } from './violations.js';
-
-/** The arguments of `orUpdate()`. */
-export interface Upsert {
-  readonly overwrite?: readonly string[];
-  readonly conflict?: string | readonly string[];
-  readonly indexPredicate?: string;
-  readonly skipUpdateIfNoValuesChanged?: boolean;
-}
+import { changedDates, isChanged, otherColumns, type Upsert } from '../../writes/upserts.js';
 
 /** Any unique key conflicts, and TypeORM ignores all options. */
 export function mysqlConflictClause({ overwrite = [] }: Upsert, entity?: EntityMetadata): string {
   if (overwrite.length === 0) return 'ON CONFLICT DO NOTHING';
   const dates = changedDates(overwrite, entity, (it) => it.isUpdateDate || isSetOnUpdate(it));
   return `ON CONFLICT DO UPDATE SET ${[...overwrite.map(assignment), ...dates].join(', ')}`;
-}
-
-/** The assignments that set dates only if a value changes, even in nothing but its letter case. */
-export function changedDates(
-  overwrite: readonly string[],
-  entity: EntityMetadata | undefined,
-  isDate: (column: ColumnMetadata) => boolean,
-): string[] {
-  const changed = isChanged(overwrite, ' COLLATE BINARY');
-  return otherColumns(entity, overwrite)
-    .filter(isDate)
-    .map(({ databaseName }) => quoteAlways(databaseName))
-    .map((name) => `${name} = CASE WHEN ${changed} THEN ${NOW} ELSE ${name} END`);
 }
 
 /** @param condition the SQL of `overwriteCondition`, or an empty string */
@@ -77,19 +56,6 @@ export function conflictColumns(
   });
 }
 
-function otherColumns(
-  entity: EntityMetadata | undefined,
-  names: readonly string[],
-): ColumnMetadata[] {
-  return entity?.columns.filter(({ databaseName }) => !names.includes(databaseName)) ?? [];
-}
-
 function assignment(name: string): string {
   return `${quoteAlways(name)} = EXCLUDED.${quoteAlways(name)}`;
-}
-
-function isChanged(names: readonly string[], collation = ''): string {
-  return names
-    .map((it) => `${quoteAlways(it)} IS NOT EXCLUDED.${quoteAlways(it)}${collation}`)
-    .join(' OR ');
 }

@@ -2,7 +2,7 @@
 import type { DataSource, EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { InvalidKind } from '../parameters.js';
-import { portedFrom } from '../dialect.js';
+import { rulesOf } from '../value-rules.js';
 import type { Write } from './written-values.js';
 
 /** Why the database rejected a statement. A field is undefined if it cannot be known. */
@@ -97,7 +97,7 @@ export function mayBeTemporary(
 
 function uniqueKeyName(entity: EntityMetadata, names: string[]): string | undefined {
   const { dataSource, indices, primaryColumns, tableName, uniques } = entity;
-  const isMysql = portedFrom(dataSource) === 'mysql';
+  const isMysql = rulesOf(dataSource).dialect === 'mysql';
   const matches = (columns: readonly ColumnMetadata[]): boolean =>
     columns.length === names.length && columns.every((it) => names.includes(nameOf(it)));
   if (matches(primaryColumns)) return isMysql ? 'PRIMARY' : primaryKeyName(entity);

@@ -1,13 +1,19 @@
-/** Reports an invalid or a missing `portedFrom`, and an invalid `allowDifferences`. */
+/** Chooses the value rules of a data source, and reports an invalid or a missing `portedFrom`. */
 import { inspect } from 'node:util';
 import type { DataSource } from 'typeorm';
-import { DqliteError } from '../../../errors/index.js';
-import { mappedType } from '../mapped-types.js';
-import { portedFrom } from '../dialect.js';
+import { DqliteError } from '../errors/index.js';
+import { mappedType } from './values/mapped-types.js';
+import { rulesOf, type ValueRules } from './values/value-rules.js';
+import { EXACT_RULES } from './values/exact/exact-rules.js';
+import { PORTED_RULES } from './values/ported/ported-rules.js';
 
-/** @throws DqliteError `MISUSE` unless `value` is valid or undefined */
-export function checkPortedFrom(value: unknown): void {
-  if (value === undefined || value === 'postgres' || value === 'mysql') return;
+/**
+ * @param value the option `portedFrom`
+ * @throws DqliteError `MISUSE` unless it is valid or undefined
+ */
+export function chooseRules(value: unknown): ValueRules {
+  if (value === undefined) return EXACT_RULES;
+  if (value === 'postgres' || value === 'mysql') return PORTED_RULES[value];
   throw new DqliteError('MISUSE', {
     what: "The option 'portedFrom' of a DqliteDataSource",
     reason: `it must be 'postgres' or 'mysql', not ${inspect(value)}; omit it for an application that was written for SQLite`,
@@ -48,7 +54,7 @@ function warnOnce(hint: string): void {
 
 /** Advice to set the option, if it is missing and a column has a type that TypeORM cannot use on SQLite. */
 function portedFromHint(dataSource: DataSource): string | undefined {
-  if (portedFrom(dataSource) !== undefined) return undefined;
+  if (rulesOf(dataSource) !== EXACT_RULES) return undefined;
   const column = dataSource.entityMetadatas
     .flatMap(({ columns }) => columns)
     .find(

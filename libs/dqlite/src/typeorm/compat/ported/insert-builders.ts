@@ -1,57 +1,31 @@
-/** The INSERT builders for each database. Those for `portedFrom` take the branches that TypeORM takes for PostgreSQL and MySQL. */
+/** The INSERT builders for `portedFrom`. They take the branches that TypeORM takes for PostgreSQL and MySQL. */
 import type {
   EntityMetadata,
-  InsertQueryBuilder,
   InsertResult,
   ObjectLiteral,
-  QueryBuilder,
   QueryResult,
   QueryRunner,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import { DqliteError } from '../../errors/index.js';
-import { isBigint } from '../values/column-types.js';
-import { isSetOnUpdate } from '../values/defaults.js';
-import type { Inserted } from '../writes/insert-and-read.js';
-import type { InsertedValue } from '../writes/inserted-keys.js';
-import { InvalidValue } from '../values/parameters.js';
-import { withDriverFields } from '../values/ported/driver-errors.js';
-import { portedFrom } from '../values/dialect.js';
+import { DqliteError } from '../../../errors/index.js';
+import { isBigint } from '../../values/column-types.js';
+import type { Inserted } from '../../writes/insert-and-read.js';
+import type { InsertedValue } from '../../writes/inserted-keys.js';
+import { InvalidValue } from '../../values/parameters.js';
+import { withDriverFields } from '../../values/ported/driver-errors.js';
 import {
-  changedDates,
   conflictColumns,
   mysqlConflictClause,
   postgresConflictClause,
-  type Upsert,
-} from '../values/ported/upserts.js';
-import { resultSetHeader } from '../values/ported/result-set-header.js';
-import type { BuiltQuery } from '../writes/read-back.js';
-import { interceptQuery } from './execute-hooks.js';
-import { storedCondition } from './finds/find-conditions.js';
-import { DqliteInsertQueryBuilder } from './insert-query-builder.js';
-import { toQueryFailedError } from './query-events.js';
-
-/** Creates the INSERT builder for the data source of `source`. */
-export function createInsertBuilder<Entity extends ObjectLiteral>(
-  source: QueryBuilder<Entity>,
-): InsertQueryBuilder<Entity> {
-  const from = portedFrom(source.dataSource);
-  if (from === undefined) return new SqliteInsertBuilder(source);
-  return from === 'mysql' ? new MysqlInsertBuilder(source) : new PostgresInsertBuilder(source);
-}
-
-/** TypeORM ignores `skipUpdateIfNoValuesChanged` on SQLite, so the update would change the dates of an unchanged row. */
-class SqliteInsertBuilder<E extends ObjectLiteral> extends DqliteInsertQueryBuilder<E> {
-  protected override createWriteExpression(): string {
-    const sql = super.createWriteExpression();
-    const { onUpdate, onIgnore, mainAlias } = this.expressionMap;
-    const { overwrite = [], skipUpdateIfNoValuesChanged }: Upsert = onUpdate ?? {};
-    const isSkipped = skipUpdateIfNoValuesChanged && !onIgnore && overwrite.length > 0;
-    if (!isSkipped || !mainAlias?.hasMetadata) return sql;
-    return [sql, ...changedDates(overwrite, mainAlias.metadata, isSetOnUpdate)].join(', ');
-  }
-}
+} from '../../values/ported/upserts.js';
+import { resultSetHeader } from '../../values/ported/result-set-header.js';
+import type { BuiltQuery } from '../../writes/read-back.js';
+import { interceptQuery } from '../execute-hooks.js';
+import { storedCondition } from '../finds/find-conditions.js';
+import { DqliteInsertQueryBuilder } from '../insert-query-builder.js';
+import { toQueryFailedError } from '../query-events.js';
+import type { Upsert } from '../../writes/upserts.js';
 
 abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsertQueryBuilder<E> {
   private written: QueryResult | undefined;
@@ -140,7 +114,7 @@ abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsert
   }
 }
 
-class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
+export class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
   protected override get upsert(): Upsert | undefined {
     return this.expressionMap.onIgnore ? undefined : super.upsert;
   }
@@ -245,7 +219,7 @@ class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder
   }
 }
 
-class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
+export class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
   /** The rows that were read back, without those that were ignored. */
   private stored: ObjectLiteral[] = [];
 

@@ -1,7 +1,7 @@
 import { EntitySchema, type EntitySchemaColumnOptions } from 'typeorm';
 import { expect, it, vi } from 'vitest';
-import { SqliteEngine } from '../../../engine/sqlite/sqlite-engine.js';
-import { DqliteDataSource } from '../../data-source.js';
+import { SqliteEngine } from '../engine/sqlite/sqlite-engine.js';
+import { DqliteDataSource } from './data-source.js';
 
 const engine = (): SqliteEngine => new SqliteEngine({ file: ':memory:' });
 
