@@ -3,7 +3,6 @@
  */
 import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -27,10 +26,7 @@ export async function measureLarge(directory, { rounds, log }) {
   try {
     const ours = { addresses: cluster.addresses, pids: cluster.pids };
     const peer = { file: join(folder, 'peer.db'), pids: [] };
-    const hasPeer = isInstalled(PEER);
-    if (!hasPeer)
-      log(`${PEER} is not installed (npm install --no-save ${PEER}): skipping its cases`);
-    for (const place of hasPeer ? [ours, peer] : [ours]) await run('fill', FOUND, place);
+    for (const place of [ours, peer]) await run('fill', FOUND, place);
     const of = (name, work, rows, place, comparedWith) => ({
       name,
       comparedWith,
@@ -42,7 +38,7 @@ export async function measureLarge(directory, { rounds, log }) {
       of(`insert(), ${PEER}`, 'insert', INSERTED, peer),
     ];
     const cases = [
-      ...(hasPeer ? peers : []),
+      ...peers,
       of('find(), data source', 'find', FOUND, ours, `find(), ${PEER}`),
       // That driver has no streams.
       of('stream(), data source', 'stream', FOUND, ours, `find(), ${PEER}`),
@@ -58,13 +54,4 @@ async function run(work, rows, place) {
   const order = JSON.stringify({ work, rows, ...place });
   const { stdout } = await promisify(execFile)(process.execPath, [WORKER, order]);
   return JSON.parse(stdout);
-}
-
-function isInstalled(name) {
-  try {
-    createRequire(import.meta.url).resolve(name);
-    return true;
-  } catch {
-    return false;
-  }
 }
