@@ -5,7 +5,6 @@ import { expect, it } from 'vitest';
 import { DatagramReceiver } from '../../libs/dqlite/src/native/datagram.fixture.js';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { hasHistory, previousRelease } from '../support/previous-release.js';
 
 const POLL = { timeout: 60_000, interval: 250 };
 
@@ -75,23 +74,4 @@ it('restarts the only member after it has responded', async () => {
   expect(await member.control('restore', backup, '--yes')).toContain('Restored');
 
   await expect.poll(() => child.exitCode, POLL).toBe(75);
-});
-
-it.runIf(hasHistory)('names a member of version 0.6, which never notices a restore', async () => {
-  await using cluster = await DaemonCluster.prepare(2);
-  const [c1, c2] = cluster.members;
-  const program = join(await previousRelease(), 'dist/microd/main.js');
-  c1.nextProgram = c2.nextProgram = program;
-  await Promise.all([c1.start(), c2.start()]);
-  await c1.bootstrap();
-  await cluster.join(c2);
-  await c1.stop();
-  c1.nextProgram = undefined;
-  await c1.start();
-  const backup = join(cluster.directory, 'backup.mcb');
-  await c1.control('backup', backup);
-
-  const { err } = await c1.tryControl('restore', backup, '--yes');
-
-  expect(err).toMatch(/Restart these members.*: c1, c2\n/);
 });

@@ -43,7 +43,7 @@ export const USAGE = `usage: npm run test:faults -- [options]
   --cuts N          leaders partitioned after that, to measure the same (default 0)
   --network KIND    ${NETWORKS.join(', ')} (default auto)
   --disks KIND      faulty, or memory, which is faster but can only be filled; both need root (default faulty)
-  --previous N      the first N members run the previous release; needs --workload register (default 0)
+  --previous N      the first N members run the previous release (default 0)
   --upgrade-to FILE another release of the application, to which the members are upgraded by the
                     fault ${ROLLING_UPGRADE}; test/faults/cluster/next-release.mjs has a newer schema`;
 
@@ -89,10 +89,6 @@ function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
     throw new Error(`--workload must be a list of ${WORKLOAD_NAMES.join(', ')}`);
   }
   const previous = number('--previous', values.previous, 0, layout.members - 1);
-  if (previous > 0 && values.workload !== 'register')
-    throw new Error(
-      '--previous needs --workload register, because the others need linearizable defaults',
-    );
   const seed =
     values.seed === undefined
       ? Math.floor(Math.random() * MAX_SEED)

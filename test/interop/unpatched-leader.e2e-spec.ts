@@ -1,4 +1,4 @@
-/** Our client under a leader with an unpatched libdqlite, which a Go member or a member of release 0.6 can run. */
+/** Our client under a leader with an unpatched libdqlite, which a Go member runs. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';

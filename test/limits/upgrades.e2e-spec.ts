@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { canMount } from '../../libs/dqlite/src/native/small-disk.fixture.js';
 import { run } from '../../libs/engine/support/run.mjs';
-import { upstreamLibrary } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
 import { WAIT } from '../disk/ballast.js';
 import { untilReady } from '../disk/small-disks.js';
 import type { Daemon } from '../support/daemon.js';
+import { isDebian } from '../support/debian-library.js';
 import { canLimitMemory } from '../support/memory-limit.js';
+import { otherBuild } from '../support/other-build.js';
 import { hasHistory, previousRelease } from '../support/previous-release.js';
-import { REPOSITORY } from '../support/programs.js';
 import {
   APPLICATION,
   form,
@@ -44,11 +44,9 @@ async function clusterWith(
     const program = join(cluster.directory, 'application.mjs');
     await copyFile(APPLICATION, program);
     await symlink(join(release, 'node_modules'), join(cluster.directory, 'node_modules'));
-    for (const member of cluster.members) {
-      member.nextProgram = program;
-      Object.assign(member.nextEnvironment, environment);
-    }
+    for (const member of cluster.members) member.nextProgram = program;
   }
+  for (const member of cluster.members) Object.assign(member.nextEnvironment, environment);
   await form(cluster, cluster.members);
   const [first, second] = cluster.members;
   while ((await sizeOf(first)) < mebibytes) await valueOf(first, insertRows(256));
@@ -131,14 +129,12 @@ describe.runIf(canLimitMemory)('a migration that needs too much memory', () => {
   });
 });
 
-describe.runIf(canLimitMemory && hasHistory)(
-  'a dry run under a leader that reports no limits',
+describe.runIf(canLimitMemory && isDebian)(
+  'a dry run under a leader that reports no limits, as a Go member',
   () => {
     const options = { timeout: 900_000 };
     const unpatchedCluster = async (mebibytes: number, size: Size | Size[]) =>
-      clusterWith(mebibytes, size, await previousRelease(), {
-        MICROCLUSTER_LIBDQLITE: join(await upstreamLibrary(REPOSITORY), 'lib/libdqlite.so.0'),
-      });
+      clusterWith(mebibytes, size, undefined, { MICROCLUSTER_LIBDQLITE: await otherBuild() });
 
     it('passes on a small stand-by if the voters have enough memory', options, async () => {
       const sizes = [1024, 1024, 1024, 512].map((memory) => ({ memory }));

@@ -5,8 +5,8 @@ import { cacheEntry, cacheFolder } from '../../libs/engine/support/cache.mjs';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
 import { REPOSITORY } from './programs.js';
 
-/** Version 0.6.0. */
-export const PREVIOUS = '842fb36a';
+/** Version 0.7.0. */
+export const PREVIOUS = '301f4a3d';
 
 /** Whether this clone has the commit. A shallow clone lacks it. */
 export function hasCommit(commit: string): boolean {

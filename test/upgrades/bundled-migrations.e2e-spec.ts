@@ -1,4 +1,4 @@
-/** Upgrades a cluster from bundles of the previous release, whose records contain the names that the bundler chose. */
+/** Upgrades a cluster from bundles of the previous release, in which the bundler has chosen the migrations' names. */
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -18,16 +18,15 @@ let first: string, second: string;
 /** With today's framework. */
 let third: string;
 
-/** Each migration has its own module, and the same code. The previous release accepts a double-quoted string. */
+/** Each migration has its own module, and the same code. */
 async function bundle(framework: string, version: string, tables: string[]): Promise<string> {
   const project = join(folder.directory, version);
   const write = (file: string, text: string) => writeFile(join(project, file), text);
   await mkdir(join(project, 'dist'), { recursive: true });
   await symlink(join(framework, 'node_modules'), join(project, 'node_modules'));
   await write('package.json', JSON.stringify({ name: 'notes', version, type: 'module' }));
-  const value = framework === REPOSITORY ? `'a'` : '"a"';
   for (const table of tables) {
-    const statements = [`CREATE TABLE ${table} (text)`, `INSERT INTO ${table} VALUES (${value})`];
+    const statements = [`CREATE TABLE ${table} (text)`, `INSERT INTO ${table} VALUES ('a')`];
     await write(
       `dist/${table}.js`,
       `import { expand } from '@microcluster/nest';

@@ -69,7 +69,6 @@ export class FaultCluster implements AsyncDisposable {
         address,
         voters: options.voters,
         isWitness: host === options.witness,
-        isPrevious: host < previousPrograms.length,
         domain: options.domains?.[host % options.members],
         stateDir: join(directory, name),
         logFile: join(directory, `${name}.log`),

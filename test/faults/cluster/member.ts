@@ -27,7 +27,6 @@ export type MemberOptions = DaemonOptions & {
   readonly host: number;
   readonly voters: number | undefined;
   readonly isWitness: boolean;
-  readonly isPrevious: boolean;
   readonly domain: number | undefined;
 };
 
@@ -57,11 +56,6 @@ export class Member {
     this.hookLog = `${options.stateDir}.hooks`;
     this.executionLog = `${options.stateDir}.executions`;
     this.current = this.make();
-  }
-
-  /** Whether it has started on the previous release. */
-  get isPrevious(): boolean {
-    return this.options.isPrevious;
   }
 
   get daemon(): Daemon {

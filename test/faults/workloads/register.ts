@@ -70,7 +70,7 @@ export class RegisterWorkload extends RecordedWorkload<RegisterCall, RegisterRes
   }
 
   private send(session: Session, call: RegisterCall, inTransaction = false, isExplicit = false) {
-    const consistency = isExplicit || session.member.isPrevious ? 'linearizable' : undefined;
+    const consistency = isExplicit ? 'linearizable' : undefined;
     const body = { ...call, inTransaction, consistency };
     return this.perform(session, call, { path: 'register', body }, (it) => resultSchema.parse(it));
   }

@@ -37,8 +37,6 @@ export type Reply =
 /** The parts of a member that a session uses. */
 export interface Endpoint {
   readonly host: number;
-  /** Whether it runs release 0.6, whose default level is `leader`. */
-  readonly isPrevious?: boolean;
   readonly daemon: { readonly socketPath: string };
 }
 
