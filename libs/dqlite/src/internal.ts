@@ -56,9 +56,8 @@ export {
   SMALLEST_REPLICATED_CLUSTER,
   voterCountFor,
 } from './app/roles/index.js';
-export { ForwardingConnection, ForwardingEngine } from './engine/forwarding-engine.js';
-export type { Statements } from './engine/forwarding-engine.js';
-export { observeEngine, type TransactionObserver } from './engine/observe-engine.js';
+export * from './engine/wrappers.js';
+export { observing, type TransactionObserver } from './engine/observe-engine.js';
 export * from './sql/create-table.js';
 export * from './sql/sql-names.js';
 export * from './sql/sql-tree.js';

@@ -1,8 +1,9 @@
 /** What an engine reports to its observer. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { SqlEngine } from './engine.js';
-import { observeEngine, type ObservedTransaction } from './observe-engine.js';
+import { observing, type ObservedTransaction } from './observe-engine.js';
 import { SqliteEngine } from './sqlite/sqlite-engine.js';
+import { wrapEngine } from './wrappers.js';
 
 let observed: ObservedTransaction[];
 let engine: SqlEngine;
@@ -10,7 +11,10 @@ let engine: SqlEngine;
 beforeEach(async () => {
   observed = [];
   const plain = new SqliteEngine({ file: ':memory:' });
-  engine = observeEngine(plain, (transaction) => observed.push(transaction));
+  engine = wrapEngine(
+    plain,
+    observing((transaction) => observed.push(transaction)),
+  );
   await engine.open();
   await engine.run('CREATE TABLE t (id INTEGER PRIMARY KEY)');
   observed = [];

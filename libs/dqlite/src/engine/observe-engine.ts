@@ -3,16 +3,7 @@
  */
 import { classify } from '../sql/statement.js';
 import { performance } from '../timers.js';
-import type { SqlParameter } from '../values.js';
-import type {
-  SqlAcquireOptions,
-  SqlCallOptions,
-  SqlConnection,
-  SqlEngine,
-  SqlRow,
-  TransactionMode,
-} from './engine.js';
-import { ForwardingConnection, ForwardingEngine, type Statements } from './forwarding-engine.js';
+import type { Interceptor, PromiseCall, Wrapper } from './wrappers.js';
 
 /** A finished transaction. */
 export interface ObservedTransaction {
@@ -29,132 +20,69 @@ export interface ObservedTransaction {
 /** Called synchronously on the statement's path. It must be fast and must not throw. */
 export type TransactionObserver = (transaction: ObservedTransaction) => void;
 
-/**
- * Wraps `engine` so that `observe` is called for every transaction. Streams are not reported, because the consumer
- * determines their duration.
- */
-export function observeEngine(engine: SqlEngine, observe: TransactionObserver): SqlEngine {
-  return new ObservedEngine(engine, observe);
+type Outcome = ObservedTransaction['outcome'];
+
+/** Calls `observe` for every transaction. Streams are not reported, because the consumer determines their duration. */
+export function observing(observe: TransactionObserver): Wrapper {
+  return () => observer(observe);
 }
 
-class ObservedEngine extends ForwardingEngine {
-  constructor(
-    inner: SqlEngine,
-    private readonly observe: TransactionObserver,
-  ) {
-    super(inner);
-  }
-
-  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
-    return timed(this.observe, statements.some(writes), send());
-  }
-
-  override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    const startedAt = performance.now();
-    return new ObservedConnection(await super.acquire(options), this.observe, startedAt);
-  }
-}
-
-class ObservedConnection extends ForwardingConnection {
+function observer(observe: TransactionObserver): Interceptor {
+  /** When the connection was requested, until its first call. The duration of its first transaction starts then. */
+  let requestedAt: number | undefined;
   /** When the open transaction began. */
-  private beganAt: number | undefined;
-  private hasWritten = false;
+  let beganAt: number | undefined;
+  let hasWritten = false;
 
-  /** @param requestedAt when the connection was requested; the duration of its first transaction starts then */
-  constructor(
-    inner: SqlConnection,
-    private readonly observe: TransactionObserver,
-    private requestedAt: number | undefined,
-  ) {
-    super(inner);
-  }
-
-  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
-    const isWrite = statements.some(writes);
-    this.requestedAt = undefined;
-    if (!this.inTransaction) return timed(this.observe, isWrite, send());
-    this.hasWritten ||= isWrite;
-    return send();
-  }
-
-  override stream(
-    sql: string,
-    parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
-  ): AsyncIterable<SqlRow> {
-    this.requestedAt = undefined;
-    this.hasWritten ||= writes({ sql });
-    return super.stream(sql, parameters, options);
-  }
-
-  override async begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    const startedAt = this.requestedAt ?? performance.now();
-    this.requestedAt = undefined;
-    if (!this.inTransaction) this.hasWritten = false;
-    try {
-      await super.begin(mode, options);
-    } catch (error) {
-      this.report('failed', startedAt);
-      throw error;
-    }
-    this.beganAt = startedAt;
-  }
-
-  override async commit(options?: SqlCallOptions): Promise<void> {
-    try {
-      await super.commit(options);
-    } catch (error) {
-      this.end('failed');
-      throw error;
-    }
-    this.end('committed');
-  }
-
-  override async rollback(options?: SqlCallOptions): Promise<void> {
-    try {
-      await super.rollback(options);
-    } finally {
-      this.end('rolled-back');
-    }
-  }
-
-  override async release(error?: Error): Promise<void> {
-    try {
-      await super.release(error);
-    } finally {
-      this.end('rolled-back');
-    }
-  }
-
-  private end(outcome: ObservedTransaction['outcome']): void {
-    if (this.beganAt === undefined) return;
-    this.report(outcome, this.beganAt);
-    this.beganAt = undefined;
-  }
-
-  private report(outcome: ObservedTransaction['outcome'], since: number): void {
+  const report = (outcome: Outcome, since: number): void => {
     const durationMs = performance.now() - since;
-    this.observe({ kind: 'transaction', outcome, writes: this.hasWritten, durationMs });
-  }
+    observe({ kind: 'transaction', outcome, writes: hasWritten, durationMs });
+  };
+  const end = (outcome: Outcome): void => {
+    if (beganAt !== undefined) report(outcome, beganAt);
+    beganAt = undefined;
+  };
+
+  return (call) => {
+    const now = performance.now();
+    const startedAt = requestedAt ?? now;
+    requestedAt = call.method === 'acquire' ? now : undefined;
+    const inTransaction = call.connection?.inTransaction === true;
+    const isWrite = call.statements.some(writes);
+    if (inTransaction) hasWritten ||= isWrite;
+    else if (call.method === 'begin') hasWritten = false;
+    switch (call.method) {
+      case 'run':
+      case 'batch':
+        if (inTransaction) return call.next();
+        return withOutcome(call, (outcome) => {
+          const durationMs = performance.now() - now;
+          observe({ kind: isWrite ? 'write' : 'read', outcome, writes: isWrite, durationMs });
+        });
+      case 'begin':
+        return withOutcome(call, (outcome) => {
+          if (outcome === 'failed') report(outcome, startedAt);
+          else beganAt = startedAt;
+        });
+      case 'commit':
+        return withOutcome(call, end);
+      case 'rollback':
+      case 'release':
+        return withOutcome(call, () => end('rolled-back'));
+      default:
+        return call.next();
+    }
+  };
 }
 
-async function timed<T>(
-  observe: TransactionObserver,
-  isWrite: boolean,
-  running: Promise<T>,
-): Promise<T> {
-  const startedAt = performance.now();
-  const report = (outcome: 'committed' | 'failed'): void => {
-    const durationMs = performance.now() - startedAt;
-    observe({ kind: isWrite ? 'write' : 'read', outcome, writes: isWrite, durationMs });
-  };
+async function withOutcome(call: PromiseCall, done: (outcome: Outcome) => void): Promise<unknown> {
+  let outcome: Outcome = 'failed';
   try {
-    const result = await running;
-    report('committed');
+    const result = await call.next();
+    outcome = 'committed';
     return result;
-  } catch (error) {
-    report('failed');
-    throw error;
+  } finally {
+    done(outcome);
   }
 }
 

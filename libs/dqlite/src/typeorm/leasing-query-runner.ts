@@ -1,9 +1,9 @@
 /** The part of the query runner that acquires a connection from the engine and releases it. */
 import { QueryRunnerAlreadyReleasedError } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
-import { IdleTimeoutConnection } from './transactions/idle-timeout-connection.js';
+import { withIdleTimeout } from './transactions/idle-timeout-connection.js';
 import { consistencyOf, currentOptions } from './query-options.js';
-import { TracedEngine } from './traced-engine.js';
+import { tracedEngine } from './traced-engine.js';
 import { RebuildingQueryRunner } from './compat/rebuilding-query-runner.js';
 
 /** The default deadline in a migration. Rebuilding a large table takes longer than an ordinary query is allowed to. */
@@ -76,10 +76,10 @@ export abstract class LeasingQueryRunner extends RebuildingQueryRunner {
   }
 
   private async acquire(write: boolean): Promise<SqlConnection> {
-    const connection = await new TracedEngine(this.driver.engine).acquire({
+    const connection = await tracedEngine(this.driver.engine).acquire({
       ...this.callOptions(),
       write,
     });
-    return this.mode === 'slave' ? connection : new IdleTimeoutConnection(connection);
+    return this.mode === 'slave' ? connection : withIdleTimeout(connection);
   }
 }

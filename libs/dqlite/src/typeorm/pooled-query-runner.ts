@@ -22,7 +22,7 @@ import { RowStream } from './row-stream.js';
 import type { TransactionLevel } from './transactions/transaction-level.js';
 import type { Definitions } from './values/value-rules.js';
 import { lockOptimisticCaller, outlivedTransaction } from './transactions/transaction-scope.js';
-import { TracedEngine } from './traced-engine.js';
+import { tracedEngine } from './traced-engine.js';
 import { TransactionalQueryRunner } from './transactions/transactional-query-runner.js';
 import { convertRows, copyValues, parameterizedSql } from './compat/display-sql.js';
 import { toEngineStatement, withOrigins } from './query-path.js';
@@ -153,7 +153,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     // Take the lock before the stream exists, because an `error` event without a listener would end the process.
     const locking = this.takeLock?.() ?? lockOptimisticCaller(this, true);
     if (locking) await locking;
-    const executor = this.dedicated ?? new TracedEngine(this.driver.engine);
+    const executor = this.dedicated ?? tracedEngine(this.driver.engine);
     const createdIn = this.levelOfRead();
     // Read the option now, because a handler's scope has ended by the time that its response reads the stream.
     const consistency = consistencyOf(currentOptions());
@@ -304,7 +304,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     if (!this.dedicated && statement.taints) this.isPinned = true;
     const executor = this.isPinned
       ? await this.dedicatedConnection(false)
-      : (this.dedicated ?? new TracedEngine(this.driver.engine));
+      : (this.dedicated ?? tracedEngine(this.driver.engine));
     const options = this.readOptions();
     if (!usesCachedSchema(statement)) {
       try {
@@ -315,7 +315,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     }
     const connection =
       this.dedicated ??
-      (await new TracedEngine(this.driver.engine).acquire({ ...options, use: 'statement' }));
+      (await tracedEngine(this.driver.engine).acquire({ ...options, use: 'statement' }));
     try {
       // Refresh the connection's cached schema with a read first, because SQLite runs such a statement against that cache.
       await connection.run(REFRESH_SCHEMA, [], options);

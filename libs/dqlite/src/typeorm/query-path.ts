@@ -12,7 +12,9 @@
  *    both engines need.
  * 5. The query runner chooses where the statement runs: in the caller's transaction (`transactions/`), or on any
  *    connection of the pool.
- * 6. The wrappers of the engine see the call. The first is `traced-engine.ts`, and a daemon adds its own.
+ * 6. The wrappers of the engine see the call. The data source has two: `traced-engine.ts`, and on a dedicated
+ *    connection `transactions/idle-timeout-connection.ts`. A daemon's follow, in the order that
+ *    `libs/microcluster/src/database/engine/engine-wrappers.ts` lists.
  * 7. The engine (`../engine/`) applies its own rewrites (`../sql/rewrites/rewrites.ts`), and publishes the statement.
  *    On dqlite, the client (`../client/`) then finds the leader, and retries what is safe to retry.
  * 8. The query runner converts the rows, and TypeORM builds the entities (`prepareHydratedValue()` in

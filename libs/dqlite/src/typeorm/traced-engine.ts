@@ -13,19 +13,13 @@ import {
   TraceFlags,
   type Span,
 } from '@opentelemetry/api';
-import type {
-  SqlAcquireOptions,
-  SqlCallOptions,
-  SqlConnection,
-  SqlExecutor,
-  SqlRow,
-  TransactionMode,
-} from '../engine/engine.js';
+import type { SqlConnection, SqlEngine, SqlRow } from '../engine/engine.js';
 import {
-  ForwardingConnection,
-  ForwardingEngine,
-  type Statements,
-} from '../engine/forwarding-engine.js';
+  type Interceptor,
+  type PromiseCall,
+  wrapEngine,
+  WrappedConnection,
+} from '../engine/wrappers.js';
 import { isDqliteError, toError } from '../errors/index.js';
 import { endSpan, startSpan } from '../spans.js';
 import {
@@ -34,96 +28,64 @@ import {
   type OperationAttributes,
 } from './span-attributes.js';
 
-type StreamCall = Parameters<SqlExecutor['stream']>;
-
 interface Transaction {
   readonly span: Span;
   /** The span in which the transaction has begun. */
   readonly caller: Span;
 }
 
-export class TracedEngine extends ForwardingEngine {
-  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
-    return traceCall(sampledSpan(), statements, send);
-  }
+const tracedEngines = new WeakMap<SqlEngine, SqlEngine>();
 
-  override stream(...call: StreamCall): AsyncIterable<SqlRow> {
-    return traceStream(sampledSpan(), this.inner, call);
-  }
-
-  /** A write transaction begins with its wait for the write lock. */
-  override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    const transaction = options?.write === true ? startTransaction() : undefined;
-    try {
-      return new TracedConnection(await super.acquire(options), transaction);
-    } catch (error) {
-      if (transaction) endSpan(fail(transaction.span, error));
-      throw error;
-    }
-  }
+/** Wraps each engine only once. */
+export function tracedEngine(engine: SqlEngine): SqlEngine {
+  let traced = tracedEngines.get(engine);
+  if (traced === undefined) tracedEngines.set(engine, (traced = wrapEngine(engine, tracer)));
+  return traced;
 }
 
-export class TracedConnection extends ForwardingConnection {
-  constructor(
-    inner: SqlConnection,
-    private transaction: Transaction | undefined,
-  ) {
-    super(inner);
-  }
+export function tracedConnection(connection: SqlConnection): SqlConnection {
+  return new WrappedConnection(connection, tracer());
+}
 
-  protected override intercept<T>(statements: Statements, send: () => Promise<T>): Promise<T> {
-    return traceCall(this.parent(), statements, send);
-  }
+function tracer(): Interceptor {
+  let transaction: Transaction | undefined;
 
-  override stream(...call: StreamCall): AsyncIterable<SqlRow> {
-    return traceStream(this.parent(), this.inner, call);
-  }
+  const endTransaction = (): void => {
+    if (transaction) endSpan(transaction.span);
+    transaction = undefined;
+  };
+  const control = async (call: PromiseCall, { span }: Transaction): Promise<unknown> => {
+    try {
+      if (call.method === 'acquire') return await call.next();
+      return await inSpan(startChild(span, statementAttributes([call.method.toUpperCase()])), call);
+    } catch (error) {
+      fail(span, error);
+      if (call.method === 'acquire') endTransaction();
+      throw error;
+    } finally {
+      if (call.connection?.inTransaction === false) endTransaction();
+    }
+  };
 
-  override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    this.transaction ??= startTransaction();
-    return this.control('BEGIN', () => super.begin(mode, options));
-  }
-
-  override commit(options?: SqlCallOptions): Promise<void> {
-    return this.control('COMMIT', () => super.commit(options));
-  }
-
-  override rollback(options?: SqlCallOptions): Promise<void> {
-    return this.control('ROLLBACK', () => super.rollback(options));
-  }
-
-  override release(error?: Error): Promise<void> {
-    this.endTransaction();
-    return super.release(error);
-  }
-
-  /** The transaction, unless the application has started another span inside it. */
-  private parent(): Span | undefined {
-    const active = sampledSpan();
-    const { span, caller } = this.transaction ?? {};
-    return active === undefined || active === caller ? span : active;
-  }
-
-  private control(
-    operation: 'BEGIN' | 'COMMIT' | 'ROLLBACK',
-    run: () => Promise<void>,
-  ): Promise<void> {
-    const parent = this.transaction?.span;
-    if (parent === undefined) return run();
-    return inSpan(startChild(parent, statementAttributes([operation])), run)
-      .catch((error: unknown) => {
-        fail(parent, error);
-        throw error;
-      })
-      .finally(() => {
-        if (!this.inTransaction) this.endTransaction();
-      });
-  }
-
-  private endTransaction(): void {
-    if (this.transaction) endSpan(this.transaction.span);
-    this.transaction = undefined;
-  }
+  return (call) => {
+    const { method, statements, options } = call;
+    if (method === 'run' || method === 'batch' || method === 'stream') {
+      // The parent is the transaction, unless the application has started another span inside it.
+      const active = sampledSpan();
+      const parent =
+        active === undefined || active === transaction?.caller ? transaction?.span : active;
+      if (parent === undefined) return call.next();
+      // The reads that complete a write's entities are part of that write.
+      const sql = statements.filter((it) => it.isContinuation !== true).map((it) => it.sql);
+      const start = (): Span => startChild(parent, statementAttributes(sql));
+      return call.method === 'stream' ? tracedRows(start, call.next()) : inSpan(start(), call);
+    }
+    // A write transaction begins with its wait for the write lock.
+    if (method === 'begin' || (method === 'acquire' && options?.write === true))
+      transaction ??= startTransaction();
+    if (method === 'release') endTransaction();
+    return transaction ? control(call, transaction) : call.next();
+  };
 }
 
 /** The active span, if its trace is recorded. */
@@ -146,32 +108,8 @@ function startTransaction(): Transaction | undefined {
   return caller && { caller, span: startChild(caller, operationAttributes('TRANSACTION')) };
 }
 
-/** The reads that complete a write's entities are part of that write. */
-function traceCall<T>(
-  parent: Span | undefined,
-  statements: Statements,
-  send: () => Promise<T>,
-): Promise<T> {
-  if (parent === undefined) return send();
-  const sql = statements.filter((it) => it.isContinuation !== true).map((it) => it.sql);
-  return inSpan(startChild(parent, statementAttributes(sql)), send);
-}
-
-function traceStream(
-  parent: Span | undefined,
-  inner: SqlExecutor,
-  call: StreamCall,
-): AsyncIterable<SqlRow> {
-  const rows = inner.stream(...call);
-  return parent === undefined ? rows : tracedRows(parent, call[0], rows);
-}
-
-async function* tracedRows(
-  parent: Span,
-  sql: string,
-  rows: AsyncIterable<SqlRow>,
-): AsyncGenerator<SqlRow, void, undefined> {
-  const span = startChild(parent, statementAttributes([sql]));
+async function* tracedRows(start: () => Span, rows: AsyncIterable<SqlRow>): AsyncGenerator<SqlRow> {
+  const span = start();
   try {
     yield* rows;
   } catch (error) {
@@ -182,9 +120,9 @@ async function* tracedRows(
   }
 }
 
-async function inSpan<T>(span: Span, run: () => Promise<T>): Promise<T> {
+async function inSpan(span: Span, call: PromiseCall): Promise<unknown> {
   try {
-    return await run();
+    return await call.next();
   } catch (error) {
     fail(span, error);
     throw error;

@@ -1,7 +1,8 @@
 /** `dataSource.batch()`. */
 import { EntitySchema, QueryFailedError } from 'typeorm';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { observeEngine } from '../../src/engine/observe-engine.js';
+import { observing } from '../../src/engine/observe-engine.js';
+import { wrapEngine } from '../../src/engine/wrappers.js';
 import { DqliteError } from '../../src/errors/index.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { Account, debit, Order, order } from './batch.fixture.js';
@@ -310,7 +311,10 @@ describe.each(ENGINES)('a batch on $name', (engine) => {
   it('is observed as a write if any statement writes', async () => {
     const kinds: string[] = [];
     const observed = source.onEngine(
-      observeEngine(databases.engine(database), ({ kind }) => kinds.push(kind)),
+      wrapEngine(
+        databases.engine(database),
+        observing(({ kind }) => kinds.push(kind)),
+      ),
     );
     await observed.setOptions({ synchronize: false }).initialize();
     await observed.batch([{ sql: 'SELECT 1' }, debit(1)]);

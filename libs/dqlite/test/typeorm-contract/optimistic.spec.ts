@@ -1,8 +1,7 @@
 /** `optimisticTransaction()`: what it checks, and when it takes the lock. */
 import { EntitySchema, MoreThan, type EntityManager } from 'typeorm';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { SqlEngine } from '../../src/engine/engine.js';
-import { ForwardingEngine } from '../../src/engine/forwarding-engine.js';
+import { type Interceptor, wrapEngine } from '../../src/engine/wrappers.js';
 import { DqliteError } from '../../src/errors/index.js';
 import { inRootContext } from '../../src/root-context.js';
 import { inSpan, recordSpans } from '../../src/spans.fixture.js';
@@ -53,20 +52,13 @@ describe.each(ENGINES)('optimisticTransaction() on $name', (engine) => {
 
   /** Replaces `source` with one whose calls outside the lock go through `intercept`. */
   async function intercepting(intercept: Intercept): Promise<void> {
-    class Intercepted extends ForwardingEngine {
-      override run(...call: Parameters<SqlEngine['run']>) {
-        return intercept(call[0], () => super.run(...call));
-      }
-
-      override batch(...call: Parameters<SqlEngine['batch']>) {
-        return intercept(
-          call[0].map(({ sql }) => sql),
-          () => super.batch(...call),
-        );
-      }
-    }
+    const interceptor: Interceptor = (call) => {
+      const sql = call.statements.map((it) => it.sql);
+      if (call.connection || (call.method !== 'run' && call.method !== 'batch')) return call.next();
+      return intercept(call.method === 'run' ? sql.join() : sql, () => call.next());
+    };
     const created = await source
-      .onEngine(new Intercepted(databases.engine(database)))
+      .onEngine(wrapEngine(databases.engine(database), () => interceptor))
       .setOptions({ synchronize: false })
       .initialize();
     onTestFinished(() => created.destroy());

@@ -1,7 +1,7 @@
 /** Enforces an idle timeout on write transactions, because an open one blocks every other writer in the cluster. */
 import { DqliteError } from '../../errors/index.js';
-import type { SqlCallOptions, SqlRow, TransactionMode } from '../../engine/engine.js';
-import { ForwardingConnection, type Statements } from '../../engine/forwarding-engine.js';
+import type { SqlConnection, SqlRow } from '../../engine/engine.js';
+import { type Call, type StreamCall, WrappedConnection } from '../../engine/wrappers.js';
 import { clearTimeout, setTimeout } from '../../timers.js';
 
 /**
@@ -13,21 +13,31 @@ export const TRANSACTION_IDLE_TIMEOUT_MS = 30_000;
 /**
  * Rolls back and releases the connection when its transaction is idle for too long. Later calls reject with `TIMEOUT`.
  */
-export class IdleTimeoutConnection extends ForwardingConnection {
+export function withIdleTimeout(connection: SqlConnection): SqlConnection {
+  const timeout = new IdleTimeout(connection);
+  return new WrappedConnection(connection, (call) => timeout.intercept(call));
+}
+
+class IdleTimeout {
   private running = 0;
   private timer: NodeJS.Timeout | undefined;
   private timeoutError: DqliteError | undefined;
   /** The rollback after the timeout. It can fail with `READS_UNCONFIRMED`. */
   private forcedRollback: Promise<void> | undefined;
 
-  protected override intercept<T>(_statements: Statements, send: () => Promise<T>): Promise<T> {
-    return this.withTimerPaused(send);
+  constructor(private readonly connection: SqlConnection) {}
+
+  intercept(call: Call): ReturnType<Call['next']> {
+    if (call.method === 'stream') return this.stream(call);
+    if (call.method === 'rollback' && this.forcedRollback) return this.forcedRollback;
+    if (call.method !== 'release') return this.withTimerPaused(call.next);
+    clearTimeout(this.timer);
+    this.timer = undefined;
+    return call.next();
   }
 
-  override async *stream(
-    ...call: Parameters<ForwardingConnection['stream']>
-  ): AsyncGenerator<SqlRow, void, undefined> {
-    const rows = super.stream(...call)[Symbol.asyncIterator]();
+  private async *stream(call: StreamCall): AsyncGenerator<SqlRow, void, undefined> {
+    const rows = call.next()[Symbol.asyncIterator]();
     try {
       for (;;) {
         const next = await this.withTimerPaused(() => rows.next());
@@ -37,24 +47,6 @@ export class IdleTimeoutConnection extends ForwardingConnection {
     } finally {
       await rows.return?.();
     }
-  }
-
-  override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    return this.withTimerPaused(() => super.begin(mode, options));
-  }
-
-  override commit(options?: SqlCallOptions): Promise<void> {
-    return this.withTimerPaused(() => super.commit(options));
-  }
-
-  override rollback(options?: SqlCallOptions): Promise<void> {
-    return this.forcedRollback ?? this.withTimerPaused(() => super.rollback(options));
-  }
-
-  override release(error?: Error): Promise<void> {
-    clearTimeout(this.timer);
-    this.timer = undefined;
-    return super.release(error);
   }
 
   private async withTimerPaused<T>(work: () => Promise<T>): Promise<T> {
@@ -69,7 +61,7 @@ export class IdleTimeoutConnection extends ForwardingConnection {
   }
 
   private get isIdle(): boolean {
-    return this.running === 0 && this.inTransaction;
+    return this.running === 0 && this.connection.inTransaction;
   }
 
   /** One timer serves all pauses, because creating one costs more than restarting it. */
@@ -79,7 +71,8 @@ export class IdleTimeoutConnection extends ForwardingConnection {
       const what =
         'The transaction was idle and was rolled back, because waiting for its next statement';
       this.timeoutError = new DqliteError('TIMEOUT', { what, ms: TRANSACTION_IDLE_TIMEOUT_MS });
-      this.forcedRollback = super.rollback().finally(() => super.release(this.timeoutError));
+      const { connection, timeoutError } = this;
+      this.forcedRollback = connection.rollback().finally(() => connection.release(timeoutError));
       this.forcedRollback.catch(() => undefined);
     }, TRANSACTION_IDLE_TIMEOUT_MS).unref();
   }

@@ -2,7 +2,10 @@
 import { X509Certificate } from 'node:crypto';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
+import {
+  leaderLossEngine,
+  type LeaderLossEngine,
+} from '../../database/engine/leader-loss-engine.fixture.js';
 import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
@@ -30,7 +33,7 @@ afterEach(() => dataSource.destroy());
 
 /** Creates an empty cluster that has issued a token for the joiner. */
 async function open(): Promise<void> {
-  engine = new LeaderLossEngine(new SqliteEngine({ file: ':memory:' }));
+  engine = leaderLossEngine(new SqliteEngine({ file: ':memory:' }));
   dataSource = new DqliteDataSource({ engine, entities: [] });
   await dataSource.initialize();
   await sessionsOf(dataSource)((session) =>

@@ -12,7 +12,6 @@ import type {
   OpenPlan,
 } from '../../database/engine/database-runtime.js';
 import type { EngineSlot } from '../../database/engine/engine-slot.js';
-import { ReplaceGuard } from '../../database/engine/replace-guard.js';
 import { openRuntime } from '../../database/engine/open-runtime.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { EventLogger } from '../../errors/log-events.js';
@@ -168,7 +167,7 @@ export class MemberRuntime {
     if (!isDeepStrictEqual(trust, this.tunnelTrust()))
       await database.updateTrust(this.tunnelTrust());
     await database.ready(signal);
-    this.deps.slot.set(database.sql, new ReplaceGuard(this.deps.features.all));
+    this.deps.slot.set(database.sql, this.deps.features.all);
     // The previous leader may be down, so the first statement gets the whole ready timeout.
     const callOptions = { signal, deadlineMs: this.deps.args.timeouts.ready };
     await this.deps.dataSource.withOptions(callOptions, () => this.deps.dataSource.initialize());

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
+import { leaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
 import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
@@ -62,7 +62,7 @@ async function start(name, release) {
 }
 
 async function form(release, names = ['n1', 'n2']) {
-  engine = new LeaderLossEngine(new SqliteEngine({ file: ':memory:' }));
+  engine = leaderLossEngine(new SqliteEngine({ file: ':memory:' }));
   dataSource = await new DqliteDataSource({ engine, entities: [] }).initialize();
   await gateOf(release).create();
   await engine.run(

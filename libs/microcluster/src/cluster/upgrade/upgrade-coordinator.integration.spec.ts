@@ -3,10 +3,13 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
-import { ForwardingConnection } from '@microcluster/dqlite/internal';
+import { WrappedConnection } from '@microcluster/dqlite/internal';
 import { ConsoleLogger } from '@nestjs/common';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
+import {
+  leaderLossEngine,
+  type LeaderLossEngine,
+} from '../../database/engine/leader-loss-engine.fixture.js';
 import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { MembersTable } from '../../database/tables/members-table.js';
@@ -32,7 +35,7 @@ afterEach(async () => {
 });
 
 async function open(): Promise<void> {
-  engine = new LeaderLossEngine(new SqliteEngine({ file: ':memory:' }));
+  engine = leaderLossEngine(new SqliteEngine({ file: ':memory:' }));
   dataSource = new DqliteDataSource({ engine, entities: [] });
   await dataSource.initialize();
 }
@@ -127,7 +130,7 @@ describe("a member whose release matches the database's schema", () => {
 
   it('passes again without the write lock', async () => {
     await prepare();
-    const begin = vi.spyOn(ForwardingConnection.prototype, 'begin');
+    const begin = vi.spyOn(WrappedConnection.prototype, 'begin');
     onTestFinished(() => begin.mockRestore());
     const modes = () => new Set(begin.mock.calls.map(([mode]) => mode));
     await passAs([firstUpdate]);

@@ -7,7 +7,7 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { rejectClusterTableChanges } from '../../database/tables/cluster-tables.js';
 import { writeDump } from '../../database/copy/sql-dump.js';
-import { withPriority } from '../../database/engine/priority-engine.js';
+import { withPriority } from '../../database/engine/engine-wrappers.js';
 import { escapedParts, textParts, type ResultOutput } from '../../database/sql/json-parts.js';
 import { previewSqlBatch } from '../../database/sql/sql-preview.js';
 import { writeSqlBatch, writeSqlStream } from '../../database/sql/sql-results.js';

@@ -11,7 +11,7 @@ import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { CoreTables } from '../../cluster/records/core-tables.js';
 import { UpgradeCoordinator } from '../../cluster/upgrade/upgrade-coordinator.js';
 import { MAX_TRANSACTION_BYTES } from '../../database/engine/memory-model.js';
-import { withPriority } from '../../database/engine/priority-engine.js';
+import { withPriority } from '../../database/engine/engine-wrappers.js';
 import { databaseCauseOf } from '../../errors/error-mapping.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

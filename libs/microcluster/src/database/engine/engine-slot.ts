@@ -1,33 +1,30 @@
 /** Holds the engine that the daemon has opened, for the data sources. */
 import type { SqlEngine } from '@microcluster/dqlite';
-import { observeEngine, type TransactionObserver } from '@microcluster/dqlite/internal';
+import type { TransactionObserver } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { ReplaceGuard } from './replace-guard.js';
-import { withPriority } from './priority-engine.js';
+import type { Feature } from '../../settings/features.js';
+import { type CallerEngines, callerEngines } from './engine-wrappers.js';
 
 /** Empty until the daemon is initialized. A data source reads the slot in each `initialize()`. */
 export class EngineSlot {
-  private engines: Readonly<Record<'ordinary' | 'priority' | 'operator', SqlEngine>> | undefined;
+  private engines: CallerEngines | undefined;
   private readonly observers = new Set<TransactionObserver>();
 
   /** The engine for the application. @throws MicroclusterError `NOT_INITIALISED` while the slot is empty */
-  readonly current = (): SqlEngine => this.filled().ordinary;
+  readonly current = (): SqlEngine => this.filled().application;
 
   /** Like {@link current}, for the framework and for migrations. */
-  readonly withPriority = (): SqlEngine => this.filled().priority;
+  readonly withPriority = (): SqlEngine => this.filled().framework;
 
   /** Like {@link withPriority}, for operators' commands. Their SQL is checked as the application's is. */
   readonly forOperators = (): SqlEngine => this.filled().operator;
 
-  set(engine: SqlEngine | undefined, guard?: ReplaceGuard): void {
-    const observed =
+  set(engine: SqlEngine | undefined, features: readonly Feature[] = []): void {
+    this.engines =
       engine &&
-      observeEngine(engine, (transaction) => {
+      callerEngines(engine, features, (transaction) => {
         for (const observer of this.observers) observer(transaction);
       });
-    const ordinary = observed && (guard?.wrap(observed) ?? observed);
-    this.engines = observed &&
-      ordinary && { ordinary, priority: withPriority(observed), operator: withPriority(ordinary) };
   }
 
   /** Reports the transactions of every engine to `observer`. @returns a function that ends this */
@@ -36,7 +33,7 @@ export class EngineSlot {
     return () => void this.observers.delete(observer);
   }
 
-  private filled(): NonNullable<EngineSlot['engines']> {
+  private filled(): CallerEngines {
     if (this.engines === undefined) {
       throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
     }

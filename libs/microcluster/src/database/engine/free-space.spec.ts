@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { canMount, SmallDisk } from '../../../../dqlite/src/native/small-disk.fixture.js';
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { decideSpace, reserveOf } from './decide-space.js';
-import { guardedEngine } from './guarded-engine.js';
+import { guardedEngine } from './engine-wrappers.js';
 import { SpaceGuard } from './space-guard.js';
 
 const MIB = 1024 * 1024;

@@ -1,26 +1,19 @@
 /**
- * An SQL engine that rejects new writes while the disk is nearly full. A transaction that began before that may finish.
+ * An engine wrapper that rejects new writes while the disk is nearly full. A transaction that began before that may finish.
  *
  * The leader limits the size of the database. If its engine cannot, or if this member is much smaller than the majority,
  * this wrapper rejects statements by their verb while the database is at the limit of the memory. Deletes pass, because
  * they end both conditions.
  */
 import { isDqliteError } from '@microcluster/dqlite';
-import type {
-  SqlAcquireOptions,
-  SqlCallOptions,
-  SqlConnection,
-  SqlEngine,
-  TransactionMode,
-} from '@microcluster/dqlite';
 import {
-  classify,
-  ForwardingConnection,
-  ForwardingEngine,
-  isMemoryShortage,
   AsyncScopes,
+  type Call,
+  classify,
+  isMemoryShortage,
+  type PromiseCall,
   rejectedGrowth,
-  type Statements,
+  type Wrapper,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { TABLE_REGISTRY } from '../tables/table-registry.js';
@@ -55,75 +48,28 @@ export function usingReserve<T>(work: () => Promise<T>): Promise<T> {
   return reserveScope.run(true, work);
 }
 
-/** Wraps `engine`, so that writes must pass the gates. */
-export function guardedEngine(engine: SqlEngine, guards: Guards): SqlEngine {
-  return new GuardedEngine(engine, guards);
-}
-
-class GuardedEngine extends ForwardingEngine {
-  constructor(
-    inner: SqlEngine,
-    private readonly guards: Guards,
-  ) {
-    super(inner);
-  }
-
-  protected override async intercept<T>(
-    statements: Statements,
-    send: () => Promise<T>,
-  ): Promise<T> {
-    requireRoomFor(statements, noTransaction(), this.guards);
-    return send().catch(explainShortage);
-  }
-
-  override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return new GuardedConnection(await super.acquire(options), this.guards);
-  }
-}
-
 interface Transaction {
   readonly hasBegunWithSpace: boolean;
   /** A migration or a restore inserts rows in place of others, so the leader judges it by its result. */
   changesSchema: boolean;
 }
 
-function noTransaction(): Transaction {
-  return { hasBegunWithSpace: false, changesSchema: false };
-}
-
 /** A transaction can always begin, because it may only delete. Its statements are checked instead. */
-class GuardedConnection extends ForwardingConnection {
-  private transaction = noTransaction();
-
-  constructor(
-    inner: SqlConnection,
-    private readonly guards: Guards,
-  ) {
-    super(inner);
-  }
-
-  protected override async intercept<T>(
-    statements: Statements,
-    send: () => Promise<T>,
-  ): Promise<T> {
-    // The statement may be a BEGIN.
-    if (!this.inTransaction) this.resetTransaction();
-    requireRoomFor(statements, this.transaction, this.guards);
-    return send().catch(explainShortage);
-  }
-
-  override commit(options?: SqlCallOptions): Promise<void> {
-    return super.commit(options).catch(explainShortage);
-  }
-
-  override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    this.resetTransaction();
-    return super.begin(mode, options);
-  }
-
-  private resetTransaction(): void {
-    this.transaction = { hasBegunWithSpace: this.guards.space.hasSpace, changesSchema: false };
-  }
+export function guarding(guards: Guards): Wrapper {
+  return () => {
+    let transaction: Transaction = { hasBegunWithSpace: false, changesSchema: false };
+    const check = async (call: PromiseCall): Promise<unknown> => {
+      requireRoomFor(call.statements, transaction, guards);
+      return call.next().catch(explainShortage);
+    };
+    return (call) => {
+      // Any call outside a transaction may begin one, because a statement may be a BEGIN.
+      if (call.connection?.inTransaction !== true)
+        transaction = { hasBegunWithSpace: guards.space.hasSpace, changesSchema: false };
+      if (call.method === 'run' || call.method === 'batch') return check(call);
+      return call.method === 'commit' ? call.next().catch(explainShortage) : call.next();
+    };
+  };
 }
 
 /** Gives the leader's rejection the same code as the guard's. */
@@ -148,7 +94,7 @@ export function explainShortage(cause: unknown): never {
 
 /** @throws if a gate rejects one of the statements */
 function requireRoomFor(
-  statements: Statements,
+  statements: Call['statements'],
   transaction: Transaction,
   { space, growth }: Guards,
 ): void {

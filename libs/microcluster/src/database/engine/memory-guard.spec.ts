@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { DqliteDataSource, SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { guardedEngine } from './guarded-engine.js';
+import { guardedEngine } from './engine-wrappers.js';
 import { MemoryGuard } from './memory-guard.js';
 
 const MIB = 1024 * 1024;

@@ -1,17 +1,10 @@
 /** Refuses a statement with the conflict policy REPLACE if a feature needs the delete triggers that it would skip. */
-import {
-  DqliteError,
-  type SqlAcquireOptions,
-  type SqlCallOptions,
-  type SqlConnection,
-  type SqlEngine,
-  type SqlExecutor,
-} from '@microcluster/dqlite';
+import { DqliteError, type SqlCallOptions, type SqlExecutor } from '@microcluster/dqlite';
 import {
   classify,
-  ForwardingConnection,
-  ForwardingEngine,
-  type Statements,
+  type Interceptor,
+  type PromiseCall,
+  type Wrapper,
 } from '@microcluster/dqlite/internal';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import type { Feature } from '../../settings/features.js';
@@ -23,25 +16,38 @@ const ALLOWED_MS = 1000;
 
 type Refusals = NonNullable<Feature['replaceRefusals']>;
 
-export class ReplaceGuard {
-  private readonly hooks: readonly Refusals[];
+/** @returns no wrapper if no feature needs one */
+export function guardingReplace(features: readonly Feature[]): Wrapper[] {
+  const hooks = features.flatMap(({ replaceRefusals }) => replaceRefusals ?? []);
+  const guard = new ReplaceGuard(hooks);
+  return hooks.length === 0 ? [] : [(engine) => interceptor(guard, engine)];
+}
+
+function interceptor(guard: ReplaceGuard, engine: SqlExecutor): Interceptor {
+  /** Settles when the connection's last delayed call has ended. Later calls wait for it, so that they keep their order. */
+  let delay: Promise<unknown> | undefined;
+  return (call) => {
+    if (call.method === 'stream' || call.method === 'release') return call.next();
+    const checked = (): Promise<unknown> | undefined =>
+      guard.check(call, call.connection ?? engine)?.then(() => call.next());
+    const delayed = delay?.then(() => checked() ?? call.next()) ?? checked();
+    if (delayed === undefined || call.connection === undefined) return delayed ?? call.next();
+    const settled = Promise.allSettled([delayed]).finally(() => {
+      if (delay === settled) delay = undefined;
+    });
+    delay = settled;
+    return delayed;
+  };
+}
+
+class ReplaceGuard {
   private refused = new Map<string, string>();
   private readAt = -Infinity;
 
-  constructor(features: readonly Feature[]) {
-    this.hooks = features.flatMap(({ replaceRefusals }) => replaceRefusals ?? []);
-  }
-
-  wrap(engine: SqlEngine): SqlEngine {
-    return this.hooks.length === 0 ? engine : new ReplaceGuardedEngine(engine, this);
-  }
+  constructor(private readonly hooks: readonly Refusals[]) {}
 
   /** @returns undefined if the statements need no check */
-  check(
-    statements: Statements,
-    on: SqlExecutor,
-    options?: SqlCallOptions,
-  ): Promise<void> | undefined {
+  check({ statements, options }: PromiseCall, on: SqlExecutor): Promise<void> | undefined {
     const tables: string[] = [];
     for (const { sql } of statements) {
       const { kind, replaces, target } = classify(sql);
@@ -74,67 +80,5 @@ export class ReplaceGuard {
         reason,
       });
     }
-  }
-}
-
-class ReplaceGuardedEngine extends ForwardingEngine {
-  constructor(
-    inner: SqlEngine,
-    private readonly guard: ReplaceGuard,
-  ) {
-    super(inner);
-  }
-
-  protected override intercept<T>(
-    statements: Statements,
-    send: () => Promise<T>,
-    options?: SqlCallOptions,
-  ): Promise<T> {
-    return this.guard.check(statements, this.inner, options)?.then(send) ?? send();
-  }
-
-  override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return new ReplaceGuardedConnection(await super.acquire(options), this.guard);
-  }
-}
-
-class ReplaceGuardedConnection extends ForwardingConnection {
-  /** Settles when the last delayed call has ended. Later calls wait for it, so that they keep their order. */
-  private delay: Promise<unknown> | undefined;
-
-  constructor(
-    inner: SqlConnection,
-    private readonly guard: ReplaceGuard,
-  ) {
-    super(inner);
-  }
-
-  protected override intercept<T>(
-    statements: Statements,
-    send: () => Promise<T>,
-    options?: SqlCallOptions,
-  ): Promise<T> {
-    return this.inOrder(() => this.guard.check(statements, this.inner, options)?.then(send), send);
-  }
-
-  override commit(options?: SqlCallOptions): Promise<void> {
-    return this.inOrder(undefined, () => super.commit(options));
-  }
-
-  override rollback(options?: SqlCallOptions): Promise<void> {
-    return this.inOrder(undefined, () => super.rollback(options));
-  }
-
-  private inOrder<T>(
-    checked: (() => Promise<T> | undefined) | undefined,
-    send: () => Promise<T>,
-  ): Promise<T> {
-    const delayed = this.delay?.then(() => checked?.() ?? send()) ?? checked?.();
-    if (delayed === undefined) return send();
-    const delay = Promise.allSettled([delayed]).finally(() => {
-      if (this.delay === delay) this.delay = undefined;
-    });
-    this.delay = delay;
-    return delayed;
   }
 }

@@ -9,7 +9,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { OnRound } from './dqlite-runtime.js';
 import type { DatabaseRuntime, OpenOptions } from './database-runtime.js';
 import { readDatabaseSize } from './database-size.js';
-import { guardedEngine } from './guarded-engine.js';
+import { guardedEngine } from './engine-wrappers.js';
 import type { SpaceGuard } from './space-guard.js';
 
 /** The database file in the database directory. */

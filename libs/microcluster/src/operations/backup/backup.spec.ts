@@ -14,9 +14,9 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import type { SqlAcquireOptions, SqlConnection, SqlEngine, SqlRow } from '@microcluster/dqlite';
+import type { SqlEngine, SqlRow } from '@microcluster/dqlite';
 import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
-import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
+import { type StreamCall, wrapEngine } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
@@ -109,28 +109,16 @@ const textHeader = { created: 'once', application: '1.0.0', member: 'c1', schema
 const backUpAsText = (database: OpenDatabase) => writeTextBackup(file, database.engine, textHeader);
 
 /** Performs a concurrent write as soon as the first rows are read. */
-class ConcurrentlyWrittenEngine extends ForwardingEngine {
-  override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return new ConcurrentlyWrittenConnection(await super.acquire(options), this.inner);
+function concurrentlyWritten(engine: SqlEngine): SqlEngine {
+  let written: Promise<unknown> | undefined;
+  async function* afterWrite(call: StreamCall): AsyncGenerator<SqlRow, void, undefined> {
+    await (written ??= engine.run(`INSERT INTO items (name) VALUES ('meanwhile')`));
+    yield* call.next();
   }
-}
-
-class ConcurrentlyWrittenConnection extends ForwardingConnection {
-  private written: Promise<unknown> | undefined;
-
-  constructor(
-    inner: SqlConnection,
-    private readonly engine: SqlEngine,
-  ) {
-    super(inner);
-  }
-
-  override async *stream(
-    ...query: Parameters<SqlConnection['stream']>
-  ): AsyncGenerator<SqlRow, void, undefined> {
-    await (this.written ??= this.engine.run(`INSERT INTO items (name) VALUES ('meanwhile')`));
-    yield* super.stream(...query);
-  }
+  return wrapEngine(
+    engine,
+    () => (call) => (call.method === 'stream' ? afterWrite(call) : call.next()),
+  );
 }
 
 function restore(database: OpenDatabase, updates: readonly ExternalUpdate[] = external) {
@@ -160,7 +148,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
   it('is a consistent snapshot despite concurrent writes', async () => {
     const { engine } = database;
     await engine.run(`INSERT INTO items (name) VALUES ('before')`);
-    await writeStreamAtomic(file, await take(new ConcurrentlyWrittenEngine(engine)), 0o600);
+    await writeStreamAtomic(file, await take(concurrentlyWritten(engine)), 0o600);
     expect(await namesIn(database, 'items')).toEqual(['before', 'meanwhile']);
     expect(await readdir(directory)).toEqual(['backup']);
     expect((await stat(file)).mode & 0o777).toBe(0o600);

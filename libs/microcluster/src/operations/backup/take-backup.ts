@@ -10,7 +10,7 @@ import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { BackupSpace } from '../../database/engine/backup-space.js';
 import type { CapacityGuard } from '../../database/engine/capacity-guard.js';
 import { readDatabaseSize } from '../../database/engine/database-size.js';
-import { withPriority } from '../../database/engine/priority-engine.js';
+import { withPriority } from '../../database/engine/engine-wrappers.js';
 import { findTemporarySpace, type TemporarySpace } from '../../database/engine/temporary-space.js';
 import type { ContentsRecord } from '../../database/copy/contents.js';
 import { readContents } from '../../database/copy/read-contents.js';

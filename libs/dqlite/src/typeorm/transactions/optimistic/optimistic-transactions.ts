@@ -8,11 +8,12 @@ import { databaseErrorOf, DqliteError, errorAfterCommit } from '../../../errors/
 import type { BatchStatement } from '../../writes/batch-types.js';
 import type { EngineDriver } from '../../compat/schema-query-runner.js';
 import type { SqliteDataSource } from '../../compat/sqlite-data-source.js';
-import { IdleTimeoutConnection } from '../idle-timeout-connection.js';
+import type { SqlConnection } from '../../../engine/engine.js';
+import { withIdleTimeout } from '../idle-timeout-connection.js';
 import { PooledQueryRunner } from '../../pooled-query-runner.js';
 import { currentOptions, withSqlOptions } from '../../query-options.js';
 import type { RetryCallOptions } from '../retry-calls.js';
-import { TracedConnection } from '../../traced-engine.js';
+import { tracedConnection } from '../../traced-engine.js';
 import { transactionEnded } from '../transaction-level.js';
 import { ambientLevel } from '../transaction-scope.js';
 import { ContendedReads, keyOf } from './contended-reads.js';
@@ -143,14 +144,14 @@ class OptimisticTransactions {
 }
 
 class OptimisticQueryRunner extends PooledQueryRunner {
-  readonly #connection: IdleTimeoutConnection;
+  readonly #connection: SqlConnection;
 
   constructor(
     driver: EngineDriver,
     private readonly attempt: OptimisticConnection,
   ) {
     super(driver, 'master');
-    this.#connection = new IdleTimeoutConnection(new TracedConnection(attempt, undefined));
+    this.#connection = withIdleTimeout(tracedConnection(attempt));
     this.dedicated = this.#connection;
     attempt.onLockFailed = (error) => {
       expectRejections(error);

@@ -2,18 +2,12 @@
  * Applies the running cluster's limits to a dry run. The copy's node works out what a commit needs, as the leader
  * would. It does not reject the commit for the cluster's memory, so that the error can state the whole amount.
  */
-import type {
-  SqlAcquireOptions,
-  SqlCallOptions,
-  SqlConnection,
-  SqlEngine,
-  SqlExecutor,
-} from '@microcluster/dqlite';
+import type { SqlCallOptions, SqlEngine, SqlExecutor } from '@microcluster/dqlite';
 import {
-  ForwardingConnection,
-  ForwardingEngine,
   isMemoryShortage,
+  type PromiseCall,
   rejectedGrowth,
+  wrapEngine,
 } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../../errors/microcluster-error.js';
 import {
@@ -87,12 +81,16 @@ export async function withinLimits(
   const judge = async () => (await readMemoryUsage(sql, { signal }))?.judged;
   // Discard the figures of the transaction that has filled the copy.
   await judge();
-  return new LimitedEngine(sql, async (rejected) => {
+  const check: CommitCheck = async (rejected) => {
     let judged = await judge();
     if (judged?.database === 0 && rejected !== undefined)
       judged = estimate(judged, await readState(sql, { signal }), rejected, limits);
     if (judged !== undefined) requireMemory(judged, copied, limits);
-  });
+  };
+  return wrapEngine(
+    sql,
+    () => (call) => (call.method === 'commit' ? commit(call, check) : call.next()),
+  );
 }
 
 async function readState(
@@ -154,40 +152,21 @@ function neededOnCluster(judged: Judged, size: number, added: number): number {
   return isInsert || isMostlyNew ? (judged.needed * size) / judged.database : neededToRestart(size);
 }
 
-class LimitedEngine extends ForwardingEngine {
-  constructor(
-    inner: SqlEngine,
-    private readonly check: CommitCheck,
-  ) {
-    super(inner);
-  }
-
-  override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return new LimitedConnection(await super.acquire(options), this.check);
-  }
-}
-
-class LimitedConnection extends ForwardingConnection {
-  constructor(
-    inner: SqlConnection,
-    private readonly check: CommitCheck,
-  ) {
-    super(inner);
-  }
-
-  /** If this machine's own memory has run out, the figures up to then may already exceed the cluster's limit. */
-  override async commit(options?: SqlCallOptions): Promise<void> {
-    // If the transaction has already failed, the commit reports why.
-    const pending = await readState(this.inner, options).catch(() => undefined);
-    let rejected: DatabaseState | undefined;
-    try {
-      await super.commit(options);
-    } catch (error) {
-      if (rejectedGrowth(error) !== undefined) explainShortage(error);
-      if (isMemoryShortage(error)) rejected = pending;
-      throw error;
-    } finally {
-      await this.check(rejected);
-    }
+/** If this machine's own memory has run out, the figures up to then may already exceed the cluster's limit. */
+async function commit(
+  { connection, options, next }: PromiseCall,
+  check: CommitCheck,
+): Promise<void> {
+  // If the transaction has already failed, the commit reports why.
+  const pending = connection && (await readState(connection, options).catch(() => undefined));
+  let rejected: DatabaseState | undefined;
+  try {
+    await next();
+  } catch (error) {
+    if (rejectedGrowth(error) !== undefined) explainShortage(error);
+    if (isMemoryShortage(error)) rejected = pending;
+    throw error;
+  } finally {
+    await check(rejected);
   }
 }
