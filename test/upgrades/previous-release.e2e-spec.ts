@@ -82,6 +82,8 @@ describe.runIf(hasHistory)('a cluster of the previous release', { timeout: TIMEO
     await expectEqualCopies(c1);
 
     await change(c1, previous, 'destroy');
+    // The previous release must accept the storage reports of this one.
+    await c1.control('database', 'compact');
     await expectEqualCopies(c1);
     await change(c1, MICROD, 'destroy');
     await expectEqualCopies(c1);

@@ -120,21 +120,19 @@ export function request(settings: Settings, ...args: RequestArguments): Promise<
   return withDaemon(settings, (daemon) => daemon.request(...args));
 }
 
-/** Like {@link request}, for endpoints that Go members do not have. */
+/** Like {@link request}, for endpoints that Go members or the previous release do not have. */
 export async function requestCurrent(
   settings: Settings,
   ...args: RequestArguments
 ): Promise<unknown> {
-  const { isClientError } = await import('@microcluster/nest/client');
-  return request(settings, ...args).catch((error: unknown) => {
-    const isUnknownPath =
-      isClientError(error) && error.status === 404 && /^not found$/i.test(error.message);
+  try {
+    return await request(settings, ...args);
+  } catch (error) {
     // Report the original error with `--url`, where a wrong port or path is the likelier cause.
-    if (!isUnknownPath || settings.remote !== undefined) throw error;
-    throw new Error('This daemon does not support the command. Upgrade it first.', {
-      cause: error,
-    });
-  });
+    if (settings.remote !== undefined) throw error;
+    const { explainMissingRoute } = await import('@microcluster/nest/internal/protocol');
+    return explainMissingRoute(error);
+  }
 }
 
 /** Sends a request that the daemon forwards to `member`. The endpoint must support `?target=` in every release that has it. */

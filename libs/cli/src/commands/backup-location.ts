@@ -8,13 +8,12 @@ import {
 } from '@microcluster/nest/client';
 import {
   clusterBackupsSchema,
-  explainMissingRoute,
   STORED_BACKUPS_PATH,
   MEMBER_SCHEME,
   type DaemonOption,
 } from '@microcluster/nest/internal/backups';
 import { rawFields, serverSchema } from '@microcluster/nest/internal/protocol';
-import { appOf, parseResponse, request } from '../connection.js';
+import { appOf, parseResponse, request, requestCurrent } from '../connection.js';
 import type { Settings } from '../settings.js';
 
 /** The daemon only provides defaults, so the commands do not wait long for it. */
@@ -145,7 +144,7 @@ async function newestMember(
   daemon: DaemonBackupSettings | undefined,
 ): Promise<string> {
   if ((daemon?.automatic ?? daemon?.directory) === undefined) throw missingLocation(daemon);
-  const response = await request(settings, 'GET', STORED_BACKUPS_PATH).catch(explainMissingRoute);
+  const response = await requestCurrent(settings, 'GET', STORED_BACKUPS_PATH);
   const { backups } = parseResponse(clusterBackupsSchema, `GET ${STORED_BACKUPS_PATH}`, response);
   const newest = backups.find(({ member, reason }) => member !== null && reason !== 'restore');
   return MEMBER_SCHEME + (newest?.member ?? (await memberName(settings)));

@@ -5,11 +5,10 @@ import {
   CLUSTER_BACKUP_SETTINGS_PATH as PATH,
   clusterBackupSettingsSchema,
   createIdentityFile,
-  explainMissingRoute,
 } from '@microcluster/nest/internal/backups';
 import { visible } from '@microcluster/nest/operator-input';
 import { confirm, type YesFlag } from '../confirm.js';
-import { parseResponse, request } from '../connection.js';
+import { parseResponse, requestCurrent } from '../connection.js';
 import { checkOutputFile } from '../output-file.js';
 import { assertFormat, printListing, type Format, type FormatFlag } from '../output/render.js';
 import { withProgress } from '../progress.js';
@@ -70,7 +69,7 @@ export async function test(settings: Settings, flags: DestinationFlags): Promise
     ? { s3: await destinationOf(settings, flags, (await readSettings(settings)).s3) }
     : {};
   await withProgress(settings, 'Testing the destination', () =>
-    request(settings, 'POST', BACKUP_TEST_PATH, { body }).catch(explainMissingRoute),
+    requestCurrent(settings, 'POST', BACKUP_TEST_PATH, { body }),
   );
   settings.terminal.out('The S3 destination works\n');
 }
@@ -104,7 +103,7 @@ export async function createKey(
 }
 
 async function readSettings(settings: Settings): Promise<ClusterBackupSettings> {
-  const response = await request(settings, 'GET', PATH).catch(explainMissingRoute);
+  const response = await requestCurrent(settings, 'GET', PATH);
   return parseResponse(clusterBackupSettingsSchema.loose(), `GET ${PATH}`, response);
 }
 
@@ -113,7 +112,7 @@ async function changeSettings(
   settings: Settings,
   body: BackupSettingsChange,
 ): Promise<ClusterBackupSettings> {
-  const response = await request(settings, 'PATCH', PATH, { body }).catch(explainMissingRoute);
+  const response = await requestCurrent(settings, 'PATCH', PATH, { body });
   const changed = parseResponse(clusterBackupSettingsSchema, `PATCH ${PATH}`, response);
   for (const { setting, description } of changed.overrides) {
     if (setting in body || (setting === 'time' && 'time_zone' in body)) {

@@ -3,7 +3,6 @@ import path from 'node:path';
 import type { ClusterBackup, DaemonBackupSettings, StoredBackup } from '@microcluster/nest/client';
 import {
   clusterBackupsSchema,
-  isMissingRoute,
   listStoredBackups,
   s3EndpointOf,
   STORED_BACKUPS_PATH,
@@ -38,12 +37,7 @@ export async function list(
   const daemon = await daemonSettings(settings, named);
   const locations = named === undefined ? destinationsOf(settings, daemon) : [named];
   if (named === undefined && !hasS3Flag(flags) && daemon !== undefined && variablesAgree(daemon)) {
-    try {
-      return await listCluster(settings, format);
-    } catch (error) {
-      // A 0.6 daemon only names its destinations.
-      if (!isMissingRoute(error)) throw error;
-    }
+    return listCluster(settings, format);
   }
   if (locations.length === 0) throw missingLocation(daemon);
   const listings = await withDaemonOption(settings, (option) =>
@@ -82,7 +76,7 @@ async function listCluster(settings: Settings, format: Format): Promise<void> {
     own_failed: hasOwnFailed,
   } = parseResponse(clusterBackupsSchema, what, response);
   const local = settings.remote === undefined ? await memberName(settings) : undefined;
-  // S3 and then this machine's directory come last, because scripts for 0.6 take the last row as their newest backup.
+  // S3 and then this machine's directory come last, because scripts take the last row as their newest backup.
   const rank = ({ destination, member }: ClusterBackup): number =>
     destination === 's3' ? 1 : destination === 'directory' && member === local ? 2 : 0;
   const listed = backups

@@ -66,7 +66,7 @@ async function runInOneRequest(
   );
 }
 
-/** Go members and earlier releases ignore `Accept`, and respond with an envelope. */
+/** Go members ignore `Accept`, and respond with an envelope. */
 async function printDump(
   daemon: Connection,
   settings: Settings,

@@ -3,14 +3,13 @@ import path from 'node:path';
 import type { BackupHeader } from '@microcluster/nest/client';
 import {
   clusterBackupsSchema,
-  explainMissingRoute,
   saveStoredBackup,
   STORED_BACKUPS_PATH,
   verifySource,
 } from '@microcluster/nest/internal/backups';
 import { visible } from '@microcluster/nest/operator-input';
 import { confirm, type YesFlag } from '../confirm.js';
-import { parseResponse, request } from '../connection.js';
+import { parseResponse, requestCurrent } from '../connection.js';
 import { checkOutputFile } from '../output-file.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
@@ -24,7 +23,7 @@ import {
 /** Prints the location of each new backup, even if another destination has failed. */
 export async function take(settings: Settings): Promise<void> {
   const response = await withProgress(settings, 'Taking the backup', () =>
-    request(settings, 'POST', STORED_BACKUPS_PATH).catch(explainMissingRoute),
+    requestCurrent(settings, 'POST', STORED_BACKUPS_PATH),
   );
   const what = `POST ${STORED_BACKUPS_PATH}`;
   const { backups, failures } = parseResponse(clusterBackupsSchema, what, response);

@@ -41,7 +41,7 @@ export function ConnectionBanner(props: {
   }
   // The links are old after the tab was hidden or the machine has slept. A later renewal would prolong a leaked link.
   const due = Math.floor((now.value - sessionTransfers.loadedAt) / HAND_OVER_RENEWAL_MS);
-  for (const { member, url, renewals = [] } of sessionTransfers.data ?? []) {
+  for (const { member, url, renewals } of sessionTransfers.data ?? []) {
     links.set(member, samePageAt(url, renewals[Math.min(due, renewals.length) - 1]));
   }
   const rank = (member: string): number =>

@@ -21,7 +21,8 @@ import {
   type RequestOptions,
 } from './exchange.js';
 import type { KeepAliveConnection } from './http-connection.js';
-import { isUnknownPath, otherPathOf } from './moved-paths.js';
+import { isMissingRoute } from './missing-route.js';
+import { otherPathOf } from './moved-paths.js';
 import { readEnvelope } from './read-envelope.js';
 import { timeoutQuery } from './timeout-query.js';
 import { openWebSocket, type WebSocketOptions } from './web-socket.js';
@@ -122,7 +123,7 @@ export class MicroclusterClient {
   async request(method: HttpMethod, path: string, options: BodyOptions = {}): Promise<unknown> {
     const other = otherPathOf(path);
     return this.#requestEnvelope(method, path, options).catch((error: unknown) => {
-      if (other === undefined || !isUnknownPath(error)) throw error;
+      if (other === undefined || !isMissingRoute(error)) throw error;
       return this.#requestEnvelope(method, other, options);
     });
   }

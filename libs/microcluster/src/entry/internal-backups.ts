@@ -1,11 +1,7 @@
 /** `@microcluster/nest/internal/backups`: for `@microcluster/cli`. It can change in any release. */
 export { saveStoredBackup } from '../operations/backup/backup-source.js';
 export { verifySource } from '../operations/backup/backup-tools.js';
-export {
-  explainMissingRoute,
-  isMissingRoute,
-  type DaemonOption,
-} from '../operations/backup/daemon-backups.js';
+export type { DaemonOption } from '../operations/backup/daemon-backups.js';
 export { createIdentityFile } from '../operations/backup/identity-file.js';
 export { listStoredBackups } from '../operations/backup/stored-backups.js';
 export * from '../protocol/cluster-backups.js';

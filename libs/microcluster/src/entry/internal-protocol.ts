@@ -2,6 +2,7 @@
  * `@microcluster/nest/internal/protocol`: the schemas of the Core API, for `@microcluster/cli`. It can change in any
  * release. It loads Zod, which `@microcluster/nest/client` must not.
  */
+export { explainMissingRoute } from '../client/missing-route.js';
 export * from '../protocol/audit.js';
 export * from '../protocol/commands.js';
 export * from '../protocol/credentials.js';

@@ -10,7 +10,7 @@ export const backupStatusSchema = z.object({
   location: z.string(),
   /** When the newest stored backup was taken. */
   newest: timeSchema.optional(),
-  /** Present if the destination is on another machine. Version 0.6 omits it. */
+  /** Present if the destination is on another machine. */
   off_site: z.boolean().optional(),
   /** Why the last attempt failed. Absent after a success. */
   failure: z.string().optional(),

@@ -90,8 +90,8 @@ export const handOverSchema = z.object({
   member: z.string(),
   url: z.string(),
   expires_at: time,
-  /** Secrets that postpone the expiry: the first by five minutes, the second by ten, and so on. Version 0.6 omits them. */
-  renewals: z.array(z.string()).optional(),
+  /** Secrets that postpone the expiry: the first by five minutes, the second by ten, and so on. */
+  renewals: z.array(z.string()),
 });
 export type HandOver = z.output<typeof handOverSchema>;
 

@@ -116,8 +116,8 @@ export interface Problem {
   readonly since: string;
   /** The automatic repair, which `POST /core/1.0/doctor/repairs/{id}` applies. */
   readonly fix: ProblemFix | null;
-  /** How the console offers the repair. `null` if it has no action for it. Version 0.6 omits it. */
-  readonly console?: ConsoleRepair | null;
+  /** How the console offers the repair. `null` if it has no action for it. */
+  readonly console: ConsoleRepair | null;
 }
 
 /** A repair for an operator who has a browser, but no shell. */

@@ -10,13 +10,13 @@ const orphanedRows = z.array(z.string());
 export const restorePreviewSchema = z.object({
   /** The tables that a restore would drop, and that the backup lacks. */
   dropped_tables: z.array(z.string()),
-  /** From the backup's header, which a client cannot read in an encrypted or stored backup. Version 0.6 omits them. */
-  created: z.string().optional(),
-  member: z.string().optional(),
-  application: z.string().optional(),
+  /** From the backup's header, which a client cannot read in an encrypted or stored backup. */
+  created: z.string(),
+  member: z.string(),
+  application: z.string(),
   orphaned_rows: orphanedRows,
   /** What features say about the restore, as complete sentences. */
-  notices: z.array(z.string()).default([]),
+  notices: z.array(z.string()),
 });
 export type RestorePreviewReply = z.output<typeof restorePreviewSchema>;
 
@@ -25,15 +25,15 @@ export const restoreReplySchema = z.object({
   tables: z.number(),
   rows: z.number(),
   /** The backup of the data from before the restore. `null` if automatic backups are off, or if it failed. */
-  undo_location: z.string().nullable().default(null),
-  undo_failure: z.string().nullable().default(null),
+  undo_location: z.string().nullable(),
+  undo_failure: z.string().nullable(),
   orphaned_rows: orphanedRows,
   /** The members that keep what their application has loaded until an operator restarts them. */
-  restart_members: z.array(z.string()).default([]),
+  restart_members: z.array(z.string()),
 });
 export type RestoreReply = z.output<typeof restoreReplySchema>;
 
-/** Tells a member about a restore, so that it need not wait for its next check. Version 0.6 has no such endpoint. */
+/** Tells a member about a restore, so that it need not wait for its next check. Go members respond with 404. */
 export const RESTORE_NOTICE_PATH = '/core/internal/restore-notice';
 
 export const restoreNoticeSchema = z.object({ id: z.string() });

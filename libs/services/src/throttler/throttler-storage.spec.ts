@@ -73,17 +73,20 @@ const sha256 = (text: string) => createHash('sha256').update(text).digest('base6
 it.each([
   ['short', 'a', 'default\na', 'a'],
   ['long', LONG_KEY, sha256(`default\n${LONG_KEY}`), sha256(LONG_KEY)],
-])('exchanges the hits of a %s key in the format of version 0.6', async (_, key, id, sentKey) => {
-  const [network, sent] = [new EventEmitter(), []];
-  const storage = join(network);
-  const hit = () => storage.increment(key, 1_000, 5, 9_000, 'default');
-  network.emit(HITS, [[id, 1_000, 9_000, sentKey]]);
-  network.on(HITS, (hits) => sent.push(...hits));
-  expect(await hit()).toMatchObject({ totalHits: 1, isBlocked: true, timeToBlockExpire: 9 });
-  now = 5_000;
-  expect(await hit()).toMatchObject({ isBlocked: true });
-  now = 9_000;
-  expect(await hit()).toMatchObject({ totalHits: 1, isBlocked: false });
-  await nextTurn();
-  expect(sent).toEqual([[id, 1_000, 0, sentKey]]);
-});
+])(
+  'exchanges the hits of a %s key in the format of the previous release',
+  async (_, key, id, sentKey) => {
+    const [network, sent] = [new EventEmitter(), []];
+    const storage = join(network);
+    const hit = () => storage.increment(key, 1_000, 5, 9_000, 'default');
+    network.emit(HITS, [[id, 1_000, 9_000, sentKey]]);
+    network.on(HITS, (hits) => sent.push(...hits));
+    expect(await hit()).toMatchObject({ totalHits: 1, isBlocked: true, timeToBlockExpire: 9 });
+    now = 5_000;
+    expect(await hit()).toMatchObject({ isBlocked: true });
+    now = 9_000;
+    expect(await hit()).toMatchObject({ totalHits: 1, isBlocked: false });
+    await nextTurn();
+    expect(sent).toEqual([[id, 1_000, 0, sentKey]]);
+  },
+);

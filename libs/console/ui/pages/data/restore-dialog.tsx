@@ -105,7 +105,7 @@ function nameOf(source: BackupSource): Detail {
     : ['Location', source.location];
 }
 
-function headerOf({ created = '', member, application }: RestorePreviewReply): Detail[] {
+function headerOf({ created, member, application }: RestorePreviewReply): Detail[] {
   return [
     ['Taken', <Time value={created} absolute />],
     ['Member', member],

@@ -102,8 +102,7 @@ function RestoreState({ current }: { readonly current: Restore }): JSX.Element {
 }
 
 function Restored(reply: RestoreReply): JSX.Element {
-  // Behind a load balancer, a member of version 0.6 may respond, which omits these fields.
-  const { restart_members: members = [], undo_location: location, undo_failure: failure } = reply;
+  const { restart_members: members, undo_location: location, undo_failure: failure } = reply;
   return (
     <>
       <Notice tone="good">

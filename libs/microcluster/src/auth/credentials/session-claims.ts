@@ -38,8 +38,8 @@ const handOverClaimsSchema = sessionClaimsSchema.extend({
   /** The only member that may redeem the code. */
   target: z.string().max(255),
   nonce: z.string(),
-  /** The hash of the first renewal. Version 0.6 issues no renewals. */
-  renewal_hash: z.string().optional(),
+  /** The hash of the first renewal. */
+  renewal_hash: z.string(),
 });
 
 export const SESSION_FORMAT = new SignedFormat(

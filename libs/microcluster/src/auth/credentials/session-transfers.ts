@@ -102,9 +102,9 @@ function chainTo(last: string, count: number): string[] {
 }
 
 /** The position of `renewal` in the chain that starts with `hash`, counted from 1. It is 0 without a renewal. */
-function positionOf(renewal: string | undefined, hash: string | undefined): number {
+function positionOf(renewal: string | undefined, hash: string): number {
   if (renewal === undefined) return 0;
-  const index = hash === undefined ? -1 : chainTo(renewal, MAX_RENEWALS).indexOf(hash);
+  const index = chainTo(renewal, MAX_RENEWALS).indexOf(hash);
   if (index === -1) throw loginRequired('This link is incomplete or was changed');
   return MAX_RENEWALS - index;
 }

@@ -46,7 +46,13 @@ it('rejects a hand-over code after ten minutes, and shows the clock', async () =
   freezeDate();
   const { sessions, sessionTransfers } = await openMember();
   const { claims } = await sessions.issue(GRANT);
-  const old = { ...claims, signed_at: Date.now() - 600_000, target: 'n1', nonce: '1' };
+  const old = {
+    ...claims,
+    signed_at: Date.now() - 600_000,
+    target: 'n1',
+    nonce: '1',
+    renewal_hash: '',
+  };
   await expect(sessionTransfers.redeem(sessions.sign(HAND_OVER_FORMAT, old))).rejects.toThrow(
     /link expired at .* \(the clock of "n1" shows/,
   );
@@ -122,7 +128,9 @@ it('redeems each hand-over code once, and only on its target', async () => {
   const { sessions, sessionTransfers } = await openMember();
   const { claims } = await sessions.issue(GRANT);
   const redeem = (target, nonce) =>
-    sessionTransfers.redeem(sessions.sign(HAND_OVER_FORMAT, { ...claims, target, nonce }));
+    sessionTransfers.redeem(
+      sessions.sign(HAND_OVER_FORMAT, { ...claims, target, nonce, renewal_hash: '' }),
+    );
   await expect(redeem('n2', '1')).rejects.toThrow('works only on "n2"');
   for (const nonce of ['1', '2']) expect((await redeem('n1', nonce)).claims.id).toBe('a');
   for (const nonce of ['1', '2']) await expect(redeem('n1', nonce)).rejects.toThrow('already used');

@@ -53,7 +53,7 @@ export class NextSetupLinks {
     return this.own();
   }
 
-  /** @returns `null` also if the member fails, or has an earlier release. Neither must prevent its removal. */
+  /** @returns `null` also if the member fails, or is a Go member. Neither must prevent its removal. */
   async of(name: string, signal: AbortSignal): Promise<SetupLink['link']> {
     const { trust, peers } = this.deps;
     const member = trust.byName(name);

@@ -8,7 +8,7 @@ import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { getUnverified } from '../../client/unverified-request.js';
 
-/** Go members and earlier releases respond with 404. */
+/** Go members respond with 404. */
 export const SPLIT_EVIDENCE_PATH = '/core/internal/split-evidence';
 
 /** It reveals no name or address. */
@@ -17,10 +17,10 @@ export const splitEvidenceSchema = z.object({
   member: z.string(),
   /** The fingerprints of the members that a recovery has declared lost. */
   lost: z.array(z.string()),
-  /** Signed declarations of recoveries. Version 0.6 sends none. */
-  declarations: z.array(z.string()).optional(),
+  /** Signed declarations of recoveries. */
+  declarations: z.array(z.string()),
   /** Whether one of them has stopped the responding member. */
-  stopped: z.boolean().optional(),
+  stopped: z.boolean(),
 });
 export type SplitEvidence = z.output<typeof splitEvidenceSchema>;
 
@@ -36,7 +36,7 @@ export async function fetchSplitEvidence(
   try {
     return splitEvidenceSchema.parse(await getUnverified(target, SPLIT_EVIDENCE_PATH, signal));
   } catch {
-    return { member: '', lost: [] };
+    return { member: '', lost: [], declarations: [], stopped: false };
   }
 }
 

@@ -124,7 +124,7 @@ export class RecoveryEvidence {
         fetchSplitEvidence({ address, ...routeTo(address, args) }, timeout),
       ),
     );
-    if (responses.every(({ declarations = [] }) => declarations.length === 0)) return undefined;
+    if (responses.every(({ declarations }) => declarations.length === 0)) return undefined;
     const view: LocalView = {
       name: identity.name,
       members: (await this.nodes()).flatMap(({ id, address }) => {
@@ -138,9 +138,7 @@ export class RecoveryEvidence {
       })),
     };
     return responses
-      .flatMap(({ member, declarations = [] }) =>
-        declarations.map((it) => decideLost(view, it, member)),
-      )
+      .flatMap(({ member, declarations }) => declarations.map((it) => decideLost(view, it, member)))
       .find((mark) => mark !== undefined);
   }
 
@@ -162,9 +160,7 @@ export class RecoveryEvidence {
         // Only a trusted client gets a response to this request, even while the database is closed.
         await client.request('GET', KEY_PROOF_PATH, options);
         const { member, stopped, declarations } = await requestSplitEvidence(client, options);
-        return (
-          member === signer.fingerprint && !stopped && declarations?.includes(declaration) === false
-        );
+        return member === signer.fingerprint && !stopped && !declarations.includes(declaration);
       })
       .catch(() => false);
   }

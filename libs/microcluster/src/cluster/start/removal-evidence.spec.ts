@@ -21,7 +21,7 @@ it.each([
   ["a confirmation with the peer's key", true, { removed: true, key: c2 }],
   ["a denial with the peer's key", false, { removed: false, key: c2 }],
   ['a confirmation from a reinstalled machine', false, { removed: true, key: unknown }],
-  ['a confirmation without a proof, as from version 0.3', false, { removed: true }],
+  ['a confirmation without a proof', false, { removed: true }],
 ])('%s: %s', async (_, expected, { removed, key }) => {
   const signer = key && new KeyProofs({ state: { path: '' }, identity: { server: key }, trust });
   const server = createServer(

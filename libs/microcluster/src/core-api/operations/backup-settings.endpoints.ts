@@ -1,9 +1,9 @@
 /** The backup settings that the cluster stores. Go Microcluster has no such endpoints. */
 import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
+import { isMissingRoute } from '../../client/missing-route.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { errorMessage } from '../../errors/causes.js';
-import { isClientError } from '../../errors/client-error.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../../http/core-router/core-route.js';
@@ -155,9 +155,8 @@ export class BackupSettingsEndpoints {
 }
 
 function unreported(member: string, error: unknown): z.output<typeof overridesSchema> {
-  const description =
-    isClientError(error) && error.status === 404
-      ? `${member} uses only its own settings until you upgrade it`
-      : `${member} does not respond, so its own settings are not shown`;
+  const description = isMissingRoute(error)
+    ? `${member} uses only its own settings until you upgrade it`
+    : `${member} does not respond, so its own settings are not shown`;
   return { overrides: [{ member, setting: 'unknown', description }] };
 }

@@ -47,6 +47,7 @@ import {
   restoreNoticeSchema,
   restorePreviewSchema,
   restoreReplySchema,
+  type RestoreReply,
 } from '../../protocol/restore.js';
 import { Features } from '../../settings/features.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
@@ -58,6 +59,11 @@ const QUERY_DOC = {
   source:
     'The file name of the upload. An automatic backup with this name is not deleted for space meanwhile.',
   location: `A stored backup to use instead of the request body. An encrypted backup needs the header ${BACKUP_KEY_HEADER}.`,
+};
+
+const NO_UNDO: Pick<RestoreReply, 'undo_location' | 'undo_failure'> = {
+  undo_location: null,
+  undo_failure: null,
 };
 
 @Injectable()
@@ -213,7 +219,7 @@ export class RestoreEndpoints {
 
   /** Takes the backup with which the restore can be undone. A backup that the restore would reject causes none. */
   private async backUpBefore(backup: InspectedBackup, signal: AbortSignal) {
-    if (!this.args.backups.automatic) return { undo_location: null, undo_failure: null };
+    if (!this.args.backups.automatic) return NO_UNDO;
     await previewRestore(withPriority(this.runtime.opened.sql), backup, this.versions(), signal);
     const { backup: undo, failure = null } = await this.backups.takeBefore('restore', signal);
     const described = undo && this.catalog.describe('automatic', undo.storage, undo.file);
@@ -226,7 +232,7 @@ export class RestoreEndpoints {
     signal: AbortSignal,
   ) {
     const { upgrades } = this;
-    let undo = {};
+    let undo = NO_UNDO;
     const onVerified = async (backup: InspectedBackup): Promise<void> => {
       undo = await this.backUpBefore(backup, signal);
     };

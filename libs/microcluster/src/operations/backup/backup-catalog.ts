@@ -5,6 +5,7 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { isSystemError } from '@microcluster/dqlite/internal/thrown';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { z } from 'zod';
+import { isMissingRoute } from '../../client/missing-route.js';
 import { readEnvelope } from '../../client/read-envelope.js';
 import type { PeerAnswer, Peers } from '../../cluster/peers/peers.js';
 import type { CoreTables } from '../../cluster/records/core-tables.js';
@@ -235,9 +236,7 @@ function failed(message: string): ClusterBackups {
 }
 
 function describeFailure(error: unknown): string {
-  return isClientError(error) && error.status === 404
-    ? 'its release cannot list them; upgrade it'
-    : errorMessage(error);
+  return isMissingRoute(error) ? 'its release cannot list them; upgrade it' : errorMessage(error);
 }
 
 function notFound(location: string): MicroclusterError {

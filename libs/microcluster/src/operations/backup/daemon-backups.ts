@@ -1,6 +1,7 @@
 /** Lists and reads stored backups through a daemon, which can reach every member and has the access key for S3. */
 import { text as textOf } from 'node:stream/consumers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
+import { explainMissingRoute, isMissingRoute } from '../../client/missing-route.js';
 import { readEnvelope } from '../../client/read-envelope.js';
 import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
@@ -118,20 +119,6 @@ export async function* readThrough(
     throw MicroclusterClientError.local('DISCONNECTED', text, error);
   }
   if (pending.length > 0) yield pending;
-}
-
-/** Whether the daemon lacks the route, as opposed to a backup. */
-export function isMissingRoute(error: unknown): boolean {
-  return isClientError(error) && error.status === 404 && /^not found$/i.test(error.message);
-}
-
-/** Rethrows the error of a route in `protocol/cluster-backups.ts`. */
-export function explainMissingRoute(error: unknown): never {
-  if (!isMissingRoute(error)) throw error;
-  throw MicroclusterClientError.replied(
-    404,
-    "This daemon cannot manage or read the cluster's backups, because it runs version 0.6 or earlier, or Go Microcluster. Upgrade it, or use another member",
-  );
 }
 
 /** The location as the daemon writes it. */

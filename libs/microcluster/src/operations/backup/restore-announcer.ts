@@ -1,6 +1,7 @@
 /** Tells all members about a restore that this member performs. */
 import { randomUUID } from 'node:crypto';
 import { scaledMs } from '@microcluster/dqlite/internal/cluster-size';
+import { isMissingRoute } from '../../client/missing-route.js';
 import type { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import type { Peers } from '../../cluster/peers/peers.js';
 import type { CoreTables, Tables } from '../../cluster/records/core-tables.js';
@@ -76,10 +77,8 @@ export class RestoreAnnouncer {
     const listed = replies.filter((reply) => {
       if ('answer' in reply) return reply.answer.needs_manual_restart;
       if (witnesses.some(({ name }) => name === reply.member.name)) return false;
-      // An earlier release never notices a restore. A member that times out may be running, and is assumed to be like this one.
-      return isClientError(reply.error, 'TIMEOUT')
-        ? own
-        : isClientError(reply.error) && reply.error.status === 404;
+      // A Go member never notices a restore. A member that times out may be running, and is assumed to be like this one.
+      return isClientError(reply.error, 'TIMEOUT') ? own : isMissingRoute(reply.error);
     });
     const names = [...(own ? [cluster.name] : []), ...listed.map(({ member }) => member.name)];
     return names.toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));

@@ -6,7 +6,6 @@ const MIB = 2 ** 20;
 const DATA = 100 * MIB;
 const ROOMY: MemberStorage = {
   engine: 'libdqlite 1.18.7 (pinned)',
-  can_compact: true,
   disk_free: 1000 * MIB,
   disk_minimum: 32 * MIB,
   memory_available: 1000 * MIB,
@@ -24,11 +23,6 @@ describe('requireCompactable', () => {
   it.each([
     ['voter', 'unsupported', 'c2 runs Go Microcluster; upgrade it first'],
     ['voter', 'unknown', 'c2 does not report its engine'],
-    [
-      'spare',
-      { ...NO_COPY, engine: 'libdqlite 1.11', can_compact: false },
-      'c2 runs libdqlite 1.11',
-    ],
     ['voter', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2, but only 239 MiB'],
     ['spare', { ...ROOMY, disk_free: 239 * MIB }, '240 MiB of disk space on c2'],
     ['voter', { ...ROOMY, memory_available: 349 * MIB }, '350 MiB of memory'],

@@ -37,17 +37,12 @@ export function requireCompactable(data: number, members: readonly CompactionMem
 }
 
 function requireEngine({ name, storage }: CompactionMember): void {
-  if (storage === 'offline') return;
   if (storage === 'unknown') {
     throw cannotCompact(`${name} does not report its engine; try again, or run "microctl doctor"`);
   }
   if (storage === 'unsupported') {
     throw cannotCompact(`${name} runs Go Microcluster; upgrade it first`);
   }
-  if (storage.can_compact) return;
-  throw cannotCompact(
-    `${name} runs ${storage.engine}, which cannot release space; install the pinned engine of this release there`,
-  );
 }
 
 function requireRoom(member: string, resource: string, free: number, needed: number): void {

@@ -48,7 +48,6 @@ const unresolved = { kind: 'unreachable', reason: 'no answer', isUnresolved: tru
 function withDatabaseProcess(changes: Partial<MemberReport['database_process']>): Facts {
   const process = {
     library: 'dqlite',
-    data_loss_risks: [],
     unresponsive_seconds: 0,
     not_applying_seconds: 0,
     stall_restarts: 0,

@@ -229,7 +229,7 @@ export class ReportBuilder {
     return this.upgrade.result(signal);
   }
 
-  async splitEvidence(): Promise<SplitEvidence> {
+  async splitEvidence(): Promise<Pick<SplitEvidence, 'member' | 'lost'>> {
     const lost = (await lostMembers(this.deps)).map(({ fingerprint }) => fingerprint);
     return { member: fingerprintOf(this.deps.identity.server.certificate), lost };
   }

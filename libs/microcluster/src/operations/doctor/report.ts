@@ -52,8 +52,8 @@ const exposedKeySchema = goObject({
 const databaseProcessSchema = goObject({
   /** For example `libdqlite 1.18.7 (pinned)`. */
   library: textSchema,
-  /** Unused, but version 0.6 rejects a report without it. */
-  data_loss_risks: z.array(textSchema),
+  /** Never read. Version 0.7 rejects a report without it. */
+  data_loss_risks: z.array(textSchema).optional(),
   /** How long the process has been unresponsive; 0 while it responds. */
   unresponsive_seconds: countSchema,
   /** How long the leader has left the same committed entry unapplied. */

@@ -37,7 +37,7 @@ export class SplitProbe {
         if (evidence === undefined) return [];
         const isRecovered = evidence.lost.some((fingerprint) => ours.has(fingerprint));
         const isLost = former.some(({ fingerprint }) => fingerprint === evidence.member);
-        const stopped = evidence.stopped === true && { hasStopped: true as const };
+        const stopped = evidence.stopped && { hasStopped: true as const };
         return isRecovered || isLost
           ? [{ name: name || address, address, isRecovered, ...stopped }]
           : [];

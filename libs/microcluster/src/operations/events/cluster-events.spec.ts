@@ -55,7 +55,7 @@ describe('ClusterEvents', () => {
     ]);
   });
 
-  it("gives the framework's published events their own types, and sends them in the form of 0.6", () => {
+  it("gives the framework's published events their own types, and sends them like a library's", () => {
     const log = new EventLog();
     const sent: unknown[] = [];
     let deliver = (_payload: unknown, _origin: { from: string }): void => undefined;

@@ -25,8 +25,6 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 
 const REQUEST_TIMEOUT_MS = 5_000;
 const MIB = 2 ** 20;
-/** The copies of a transaction in an unpatched libdqlite, which a member of version 0.6 may run. */
-const UNPATCHED_COPIES = 4;
 
 export interface StorageSurveyDeps {
   readonly args: Pick<ParsedDaemonArgs, 'minimumFreeBytes'>;
@@ -151,8 +149,7 @@ export class StorageSurvey {
     const members = await this.all(signal);
     for (const { name, role, storage } of members) {
       if (typeof storage === 'string' || !needsRoom(role, storage, members)) continue;
-      const factor = storage.moves_pages === true ? MEMORY_FACTORS.transaction : UNPATCHED_COPIES;
-      requireFree(name, bytes * factor, storage.memory_available);
+      requireFree(name, bytes * MEMORY_FACTORS.transaction, storage.memory_available);
     }
     const limits =
       operation === 'restore' ? await readMemoryUsage(sql, { signal, priority: true }) : undefined;

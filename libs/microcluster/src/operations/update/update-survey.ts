@@ -3,10 +3,10 @@ import { anySignal } from '@microcluster/dqlite/internal/any-signal';
 import { scaledMs } from '@microcluster/dqlite/internal/cluster-size';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { z } from 'zod';
+import { isMissingRoute } from '../../client/missing-route.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { Peers } from '../../cluster/peers/peers.js';
-import { isClientError } from '../../errors/client-error.js';
 import { sameAddress } from '../../protocol/address.js';
 import { installerStatusSchema } from '../../protocol/installer.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -103,7 +103,7 @@ export class UpdateSurvey {
         isLeader: leader !== undefined && sameAddress(leader, address),
         isVoter: !!nodes?.some((it) => it.role === 'voter' && sameAddress(it.address, address)),
         report: 'answer' in result ? result.answer : undefined,
-        lacksRoute: 'error' in result && isClientError(result.error) && result.error.status === 404,
+        lacksRoute: 'error' in result && isMissingRoute(result.error),
       }))
       .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
   }

@@ -37,8 +37,8 @@ export interface RankCheck {
 }
 
 /**
- * Version 0.3 has only `/readyz?application`. It treats the other paths as `/livez`, and so keeps its priorities. Those
- * checks run less often, because each run starts a process.
+ * Members of different releases compete, so the weights never change. The checks under `/livez` run less often, because
+ * each run starts a process.
  */
 export const RANK_CHECKS: readonly RankCheck[] = Array.from(
   { length: RANK.unknown + MAX_COUNTED_FAILURES },
