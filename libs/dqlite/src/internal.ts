@@ -85,6 +85,7 @@ export { shortestSingle } from './typeorm/values/numbers.js';
 export { rulesOf } from './typeorm/values/value-rules.js';
 export { disableLocalReads } from './typeorm/compat/schema-query-runner.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
+export { outsideReadTransaction } from './typeorm/transactions/transaction-scope.js';
 export { AsyncScopes } from './typeorm/async-scopes.js';
 export { createMetadataTable } from './typeorm/compat/utilities.js';
 export { declaredType, toDate, wasDeclaredAs } from './typeorm/values/column-types.js';

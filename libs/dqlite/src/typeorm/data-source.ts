@@ -134,7 +134,7 @@ export class DqliteDataSource extends SqliteDataSource {
     return this;
   }
 
-  /** Whether the calling code runs inside a `transaction()` callback, so that its queries join that transaction. */
+  /** Whether the calling code runs inside the callback of a transaction, even a read-only one, so that its queries join it. */
   get isInTransaction(): boolean {
     return ambientLevel(this.driver) !== undefined;
   }
@@ -185,7 +185,8 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   /**
-   * Runs a read-only transaction, which sees one snapshot and does not wait for writers. It rejects writes.
+   * Runs a read-only transaction, which sees one snapshot and does not wait for writers. Every query in `fn` joins it,
+   * and writes are rejected. Inside a write transaction, it sees only committed data.
    *
    * @param options as for {@link withOptions}
    */
@@ -193,7 +194,9 @@ export class DqliteDataSource extends SqliteDataSource {
     fn: (manager: EntityManager) => Promise<T>,
     options: SqlCallOptions = {},
   ): Promise<T> {
-    const runner = withoutAmbientTransaction(() => this.createQueryRunner('slave'));
+    const create = (): QueryRunner => this.createQueryRunner('slave');
+    const isNested = ambientLevel(this.driver)?.isReadOnly === true;
+    const runner = isNested ? create() : withoutAmbientTransaction(create);
     try {
       return await withSqlOptions(options, () => runner.manager.transaction(fn));
     } finally {

@@ -19,6 +19,7 @@ import { namedPlaceholdersError } from './compat/utilities.js';
 import type { BuiltQuery, FollowedResult } from './writes/read-back.js';
 import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
+import { admitWrite } from './transactions/late-writes.js';
 import type { TransactionLevel } from './transactions/transaction-level.js';
 import type { Definitions } from './values/value-rules.js';
 import { lockOptimisticCaller, outlivedTransaction } from './transactions/transaction-scope.js';
@@ -162,6 +163,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       const options = this.readOptions({ ...currentOptions(), ...consistency });
       const open = (definitions?: Definitions): AsyncIterable<SqlRow> => {
         const sent = toEngineStatement([sql, values], this.dataSource, definitions);
+        if (sent.parsed.writes) this.checkWrite();
         return executor.stream(sent.sql, sent.parameters, withOrigins(options, [sent]));
       };
       async function* openWith(definitionsSql: string): AsyncGenerator<SqlRow> {
@@ -286,13 +288,19 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     return this.currentLevel()?.levelOfRead;
   }
 
-  private async runNow<T>({ statement, send }: Call<T>): Promise<T> {
-    if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
+  private checkWrite(): void {
+    if (this.isTransactionActive && this.mode === 'slave') {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A write',
-        reason: 'the transaction is read-only; use transaction()',
+        reason:
+          'the transaction is read-only; use transaction(), or write after it has ended. Injected repositories and services join readTransaction() too',
       });
     }
+    admitWrite(this.currentLevel(), this.driver.engine.deadlineMs);
+  }
+
+  private async runNow<T>({ statement, send }: Call<T>): Promise<T> {
+    if (statement.writes) this.checkWrite();
     if (!this.isTransactionActive && statement.kind === 'savepoint') {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A savepoint outside of a transaction',

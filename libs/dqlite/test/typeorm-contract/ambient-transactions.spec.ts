@@ -14,6 +14,7 @@ import {
   type Repository,
   type TransactionStartEvent,
 } from 'typeorm';
+import { inRootContext } from '../../src/root-context.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Item } from './entities.fixture.js';
@@ -42,6 +43,7 @@ class Tracer implements EntitySubscriberInterface<Item> {
 
 /** Much shorter than the default wait for the write lock. */
 const DEADLINE_MS = 5_000;
+const READ_ONLY = 'read-only; use transaction()';
 
 describe.each(ENGINES)('within a transaction on $name', (engine) => {
   const databases = databasesOn(engine);
@@ -177,10 +179,86 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
       await items.save({ name: 'a' });
       await dataSource.readTransaction(async (manager) => {
         expect(await manager.count(Item)).toBe(0);
-        await items.save({ name: 'b' });
+        expect(await names()).toEqual([]);
+        await expect(items.save({ name: 'c' })).rejects.toThrow(READ_ONLY);
       });
+      await items.save({ name: 'b' });
     });
     expect(await names()).toEqual(['a', 'b']);
+  });
+
+  describe.each<[string, (work: () => Promise<void>) => Promise<void>]>([
+    ['readTransaction()', (work) => dataSource.readTransaction(work)],
+    ['a local read', (work) => dataSource.readTransaction(work, { consistency: 'local' })],
+    [
+      "the transaction of a 'slave' runner",
+      async (work) => {
+        await using runner = dataSource.createQueryRunner('slave');
+        await runner.manager.transaction(work);
+      },
+    ],
+  ])('in %s', (_, reading) => {
+    it('every read sees one snapshot', async () => {
+      dataSource = await databases.open({ entities: [Item], cache: true });
+      items = dataSource.getRepository(Item);
+      const select = () => items.createQueryBuilder();
+      await items.insert({ name: 'a' });
+      await reading(async () => {
+        expect(dataSource.isInTransaction).toBe(true);
+        expect(await names()).toEqual(['a']);
+        await inRootContext(async () => {
+          await items.insert({ name: 'b' });
+          await items.find({ cache: 60_000 });
+        });
+        const results = [
+          await items.find({ cache: 60_000 }),
+          await dataSource.query('SELECT * FROM item'),
+          await (await select().stream()).toArray(),
+          ...(await dataSource.batch([select()])),
+          await dataSource.transaction(names),
+          await dataSource.readTransaction(names),
+          await dataSource.retryableTransaction(names),
+          await dataSource.optimisticTransaction(names),
+        ];
+        expect(results.map(({ length }) => length)).toEqual(results.map(() => 1));
+      });
+      expect(await names()).toEqual(['a', 'b']);
+    });
+
+    it('every write is rejected', async () => {
+      await items.insert({ name: 'a' });
+      const remove = () => items.createQueryBuilder().delete();
+      const writes = [
+        () => items.delete({ name: 'a' }),
+        () => items.save({ name: 'b' }),
+        () => items.save([{ name: 'b' }, { name: 'c' }]),
+        () => dataSource.query('DELETE FROM item'),
+        () => dataSource.batch([remove()]),
+        () => dataSource.transaction((manager) => manager.clear(Item)),
+        () => dataSource.retryableTransaction(() => remove().execute()),
+        () => dataSource.optimisticTransaction((_manager, queue) => queue.add(remove())),
+        async () => {
+          await using runner = dataSource.createQueryRunner();
+          await (await runner.stream('DELETE FROM item RETURNING id')).toArray();
+        },
+      ];
+      await reading(async () => {
+        for (const write of writes) await expect(write()).rejects.toThrow(READ_ONLY);
+        expect(await names()).toEqual(['a']);
+      });
+      expect(await names()).toEqual(['a']);
+    });
+
+    it('work that outlives the callback runs independently', async () => {
+      const over = Promise.withResolvers<void>();
+      let late: Promise<unknown> | undefined;
+      await reading(async () => {
+        late = over.promise.then(() => items.save({ name: 'late' }));
+      });
+      over.resolve();
+      await late;
+      expect(await names()).toEqual(['late']);
+    });
   });
 
   it('no other query runner can end the transaction', async () => {

@@ -2,6 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { QueryFailedError } from 'typeorm';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { inRootContext } from '../../src/root-context.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { TRANSACTION_IDLE_TIMEOUT_MS } from '../../src/typeorm/transactions/idle-timeout-connection.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -55,7 +56,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     await items.insert({ name: 'a' });
     await dataSource.readTransaction(async (manager) => {
       expect(await manager.count(Item)).toBe(1);
-      await items.insert({ name: 'b' });
+      await inRootContext(() => items.insert({ name: 'b' }));
       expect(await manager.count(Item)).toBe(1);
       await expect(manager.insert(Item, { name: 'c' })).rejects.toMatchObject({
         driverError: { code: 'STATEMENT_REFUSED' },

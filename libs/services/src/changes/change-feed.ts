@@ -252,7 +252,7 @@ export class ChangeFeed {
     if (!this.database.isInTransaction()) return;
     throw new ServiceError(
       'MISUSE',
-      `No change can commit while this transaction is open. Call ${call} outside it`,
+      `A transaction cannot see the changes that commit after it has begun. Call ${call} outside it`,
     );
   }
 

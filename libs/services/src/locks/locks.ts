@@ -130,7 +130,7 @@ export class Locks {
     if (this.database.isInTransaction()) {
       throw new ServiceError(
         'MISUSE',
-        'withLock() cannot run inside a transaction, which would block the current holder. Acquire the lock first, and start the transaction inside it',
+        'withLock() cannot run inside a transaction, which would block the current holder or miss its writes. Acquire the lock first, and start the transaction inside it',
       );
     }
     return this.tasks.run([signal, this.database.closed], async (ended) => {

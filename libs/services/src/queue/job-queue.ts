@@ -130,7 +130,7 @@ export class JobQueue {
     if (this.database.isInTransaction()) {
       throw new ServiceError(
         'MISUSE',
-        'No job can finish while this transaction is open. Call waitFor() after the commit',
+        'A transaction cannot see a job finish. Call waitFor() after the commit',
       );
     }
     const job = await this.waiters.wait(parseId(id), signal);

@@ -41,7 +41,8 @@ const trackedCaches = new WeakSet<object>();
 
 /**
  * A cache such as Redis makes a query wait between its statements. An optimistic transaction bypasses the cache, because
- * it can check only the results that come from the database.
+ * it can check only the results that come from the database. So does a read transaction, whose results must come from
+ * its snapshot, and which cannot write to the cache's table.
  */
 export function trackCacheCalls({ queryResultCache: cache }: DataSource): void {
   if (cache === undefined || trackedCaches.has(cache)) return;
@@ -52,7 +53,7 @@ export function trackCacheCalls({ queryResultCache: cache }: DataSource): void {
       const runner = args.at(-1);
       if (!(runner instanceof TransactionalQueryRunner)) return Reflect.apply(method, cache, args);
       const level = runner.currentLevel();
-      if (level?.isOptimistic || ambientLevel(runner.driver)?.isOptimistic)
+      if ([level, ambientLevel(runner.driver)].some((it) => it?.isOptimistic || it?.isReadOnly))
         return Promise.resolve();
       const call: unknown = Reflect.apply(method, cache, args);
       level?.addPending(call);

@@ -1,37 +1,52 @@
 /** A query runner that joins another runner's transaction. */
+import type { QueryRunner } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError } from '../../errors/index.js';
 import type { EngineDriver } from '../compat/schema-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
 import type { TransactionLevel } from './transaction-level.js';
-import { transactionScopes } from './transaction-scope.js';
+import { type TransactionScope, transactionScopes } from './transaction-scope.js';
 import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';
 
-/** Its own transactions are savepoints. It rejects statements once the joined transaction has ended. */
+/**
+ * Its own transactions are savepoints. It rejects statements once the joined transaction has ended.
+ *
+ * Subscribers see one runner for a whole transaction, as on TypeORM's SQLite drivers: the runner that began it.
+ */
 export class JoinedQueryRunner extends PooledQueryRunner {
+  protected readonly host: QueryRunner;
+  private readonly createdIn: TransactionScope | undefined;
   private readonly leave: () => void;
-  private runningTransactions = 0;
-  private isReleaseDeferred = false;
+
+  static {
+    // TypeORM replaces these properties, so a copy would not do. Its constructor sets them before there is a host.
+    for (const name of ['data', 'transactionDepth']) {
+      Object.defineProperty(this.prototype, name, {
+        get(this: JoinedQueryRunner): unknown {
+          return Reflect.get(this.host, name);
+        },
+        set(this: JoinedQueryRunner, value: unknown): void {
+          if (this.host) Reflect.set(this.host, name, value);
+        },
+      });
+    }
+  }
 
   constructor(driver: EngineDriver, joined: TransactionLevel) {
-    super(driver, 'master');
-    this.disableLocalReads();
+    const host = joined.root.owner.runner as QueryRunner;
+    super(driver, host.getReplicationMode(), host);
+    this.host = host;
+    if (!joined.isReadOnly) this.disableLocalReads();
     this.base = joined;
     this.dedicated = joined.connection;
     this.leave = joined.participate();
     this.isTransactionActive = true;
-    this.transactionDepth = joined.depth;
+    this.createdIn = super.currentScope();
   }
 
   override async transaction<T>(work: TransactionWork<T>, call: TransactionCall): Promise<T> {
     if (!call.isDedicated) this.rejectIndependentTransaction();
-    this.runningTransactions += 1;
-    try {
-      return await super.transaction(work, call);
-    } finally {
-      this.runningTransactions -= 1;
-      if (this.isReleaseDeferred) await this.release();
-    }
+    return super.transaction(work, call);
   }
 
   override async startTransaction(isolationLevel?: IsolationLevel): Promise<void> {
@@ -41,7 +56,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
 
   /**
    * On the original database, a new runner has its own connection, so its commit outlasts the enclosing transaction.
-   * That does not apply in a callback or a subscriber that has received this runner, where it is in a transaction too.
+   * That does not apply in a callback that has received this runner, where it is in a transaction too.
    */
   private rejectIndependentTransaction(): void {
     if (!this.driver.rules.hasIndependentRunners) return;
@@ -55,9 +70,6 @@ export class JoinedQueryRunner extends PooledQueryRunner {
 
   /** Rolls back any savepoint that this runner has left open. The connection stays with its owner. */
   override async release(): Promise<void> {
-    // Defer the release, because a subscriber's transaction can outlive the `save()` that created this runner.
-    this.isReleaseDeferred = this.runningTransactions > 0;
-    if (this.isReleaseDeferred) return;
     const leftOpen = this.base?.effective.findDescendant(({ runner }) => runner === this);
     // Ignore a failure here, because the parent then fails with the same error.
     if (leftOpen) await this.rollBack(leftOpen).catch(() => undefined);
@@ -65,6 +77,12 @@ export class JoinedQueryRunner extends PooledQueryRunner {
     this.leave();
     this.dedicated = undefined;
     await super.release();
+  }
+
+  /** The scope that created this runner may be that of a nested transaction that has ended, and that it has not joined. */
+  protected override currentScope(): TransactionScope | undefined {
+    const scope = super.currentScope();
+    return scope === this.createdIn ? undefined : scope;
   }
 
   protected override beginNow(): Promise<void> {

@@ -11,6 +11,7 @@ import type { SqlConnection, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { afterMicrotasks, nextTurn } from '../../timers.js';
 import { BufferedRows } from './buffered-rows.js';
+import { releaseHook, retainHook, retainHookWhileReachable } from './late-writes.js';
 import type { PendingRows } from '../compat/saved-rows.js';
 
 /** Subjects of the message when a wait times out. */
@@ -26,6 +27,8 @@ export interface LevelOwner {
   readonly isExplicit: boolean;
   /** Whether the runner's statements belong to the level in any asynchronous context. */
   readonly capturesRunner: boolean;
+  /** Set on the outermost level of a read transaction. */
+  readonly isReadOnly?: boolean;
 }
 
 /** The writes that an optimistic transaction has postponed. */
@@ -75,6 +78,15 @@ export class TransactionLevel {
     this.depth = (parent?.depth ?? 0) + 1;
     this.running = parent?.running ?? new Set();
     this.streams = parent?.streams ?? new Set();
+    if (!parent && !this.isReadOnly) retainHook();
+  }
+
+  get root(): TransactionLevel {
+    return this.parent?.root ?? this;
+  }
+
+  get isReadOnly(): boolean {
+    return this.root.owner.isReadOnly === true;
   }
 
   get isOpen(): boolean {
@@ -102,6 +114,11 @@ export class TransactionLevel {
 
   get hasEnded(): boolean {
     return this.state === 'committed' || this.state === 'rolled-back';
+  }
+
+  /** Whether the writes of this level have been rolled back, or will be. */
+  get isUndone(): boolean {
+    return this.state === 'failed' || this.state === 'rolled-back';
   }
 
   /** This level or, once it has committed, the ancestor that took over its work. */
@@ -368,6 +385,10 @@ export class TransactionLevel {
 
   protected close(state: State): void {
     this.state = state;
+    if (!this.isReadOnly) {
+      if (this.isUndone) retainHookWhileReachable(this);
+      if (this.hasEnded && !this.parent) releaseHook();
+    }
     this.endListeners?.forEach((listener) => listener());
     this.endListeners = undefined;
     // Create the error only for a waiter, because it costs more than the rest of an empty transaction.

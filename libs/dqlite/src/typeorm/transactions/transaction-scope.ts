@@ -2,7 +2,7 @@
  * The ambient transaction: the one that the calling code runs in, tracked through the asynchronous context.
  *
  * Any repository that such code uses joins the transaction, as on TypeORM's single-connection drivers. Otherwise the
- * repository's write and the transaction would deadlock.
+ * repository's write and the transaction would deadlock, and its reads would see another snapshot.
  */
 import type { Driver, QueryRunner } from 'typeorm';
 import { AsyncScopes } from '../async-scopes.js';
@@ -27,7 +27,7 @@ export interface TransactionScope {
 
 export const transactionScopes = new AsyncScopes<TransactionScope>();
 
-/** The transaction that a new query runner of `driver` joins. Read transactions are never joined. */
+/** The transaction that a new query runner of `driver` joins. */
 export function ambientLevel(driver: Driver): TransactionLevel | undefined {
   const scope = ambientScope(driver);
   return scope?.runner.levelToJoin(scope.level);
@@ -77,11 +77,21 @@ export function lockOptimisticCaller(
 }
 
 function ambientScope(driver: Driver): TransactionScope | undefined {
-  return transactionScopes.find((scope, hasEnded) => !hasEnded && writesTo(driver, scope));
+  // The subscriber of a read outside a transaction stays in the transaction of its caller.
+  const isReading = ({ runner, level }: TransactionScope): boolean =>
+    runner.driver === driver && level?.joinable !== undefined;
+  return transactionScopes.find(
+    (scope, hasEnded) => !hasEnded && (writesTo(driver, scope) || isReading(scope)),
+  );
 }
 
 function writesTo(driver: Driver, { runner }: TransactionScope): boolean {
   return runner.driver === driver && runner.getReplicationMode() !== 'slave';
+}
+
+/** Calls `fn` without an ambient transaction, if that transaction is read-only. */
+export function outsideReadTransaction<T>(driver: Driver, fn: () => T): T {
+  return ambientLevel(driver)?.isReadOnly ? withoutAmbientTransaction(fn) : fn();
 }
 
 /** Calls `fn` without an ambient transaction. */

@@ -13,6 +13,7 @@ import { FifoLock } from '../../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../../engine/engine.js';
 import { databaseErrorOf, errorAfterCommit, isDqliteError } from '../../errors/index.js';
 import { CommitSharing } from './commit-sharing.js';
+import { runAsTask } from './late-writes.js';
 import { OperationLevel } from './operation-level.js';
 import { LeasingQueryRunner } from '../leasing-query-runner.js';
 import { toQueryFailedError, runWithEvents } from '../compat/query-events.js';
@@ -25,7 +26,11 @@ import {
   TransactionLevel,
   type DeadlineFactory,
 } from './transaction-level.js';
-import { type TransactionScope, transactionScopes } from './transaction-scope.js';
+import {
+  outlivedTransaction,
+  type TransactionScope,
+  transactionScopes,
+} from './transaction-scope.js';
 
 /** Rollbacks ignore the caller's signal and deadline, because aborted work must be rolled back too. */
 const ROLLBACK_OPTIONS: SqlCallOptions = {};
@@ -53,9 +58,10 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   /** Serializes the outermost `transaction()` calls on a runner that the application shares between them. */
   private outermostCalls: FifoLock | undefined;
 
-  constructor(driver: EngineDriver, mode: ReplicationMode) {
+  /** @param eventRunner the runner that subscribers receive in place of this one */
+  constructor(driver: EngineDriver, mode: ReplicationMode, eventRunner?: QueryRunner) {
     super(driver, mode);
-    this.broadcaster = scopedBroadcaster(this);
+    this.broadcaster = scopedBroadcaster(this, eventRunner ?? this);
   }
 
   /**
@@ -162,7 +168,12 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   /** Executes BEGIN. */
   protected async beginNow(mode: TransactionMode): Promise<void> {
     if (this.currentLevel()?.isOpen === false) throw transactionEnded();
-    if (this.mode !== 'slave') this.disableLocalReads();
+    const isReadOnly = this.mode === 'slave';
+    if (!isReadOnly) {
+      this.disableLocalReads();
+      const outlived = outlivedTransaction(this.driver, this.createDeadline);
+      if (outlived) await outlived;
+    }
     const dedicated = await this.dedicatedConnection(mode === 'immediate');
     try {
       const defaults = this.sharing.beginOptions(this.dataSource.options);
@@ -175,6 +186,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
       runner: this,
       isExplicit: true,
       capturesRunner: true,
+      isReadOnly,
     });
     this.isTransactionActive = true;
     this.transactionDepth = 1;
@@ -288,11 +300,12 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   /** Calls the callback of a transaction, and waits for the work that it has started. */
   private async runWork<T>(level: TransactionLevel, work: TransactionWork<T>): Promise<T> {
-    // Give a read transaction no scope, because no other runner joins it.
-    const isScoped = this.mode !== 'slave' || level.parent !== undefined;
+    const scope = { runner: this, level };
     let result: T;
     try {
-      result = await (isScoped ? this.within(level, () => work(this.manager)) : work(this.manager));
+      result = await transactionScopes.run(scope, async () =>
+        runAsTask(scope, () => work(this.manager)),
+      );
     } catch (error) {
       this.failIfUnbalanced(level);
       await level.finish(this.createDeadline).catch(() => undefined);
@@ -350,7 +363,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   }
 
   /** The caller's innermost scope that uses this runner's connection. */
-  private currentScope(): TransactionScope | undefined {
+  protected currentScope(): TransactionScope | undefined {
     const base = this.base?.effective;
     return transactionScopes.find(
       ({ runner, level }) => runner === this || (base !== undefined && !!level?.isWithin(base)),

@@ -5,11 +5,11 @@
 import { checkRowCount } from '../../client/connection/sequence.js';
 import { errorAfterCommit } from '../../errors/index.js';
 import { type BatchInput, withIndex } from './batch-input.js';
-import { executeThrough, isBuilder, runnerOf } from '../compat/batched-builder.js';
+import { executeThrough, isBuilder } from '../compat/batched-builder.js';
 import type { InterceptedQuery } from '../compat/execute-hooks.js';
 import { callsListeners, hasGeneralSubscriber } from '../compat/listeners.js';
 import { runPipelined } from './pipelined-batch.js';
-import { PooledQueryRunner } from '../pooled-query-runner.js';
+import type { PooledQueryRunner } from '../pooled-query-runner.js';
 import type { TransactionLevel } from '../transactions/transaction-level.js';
 
 /** @returns the result of each statement */
@@ -65,13 +65,10 @@ async function runInTransaction(
 }
 
 async function runOne(
-  batchRunner: PooledQueryRunner,
+  runner: PooledQueryRunner,
   { source, expectAffected }: BatchInput,
   index: number,
 ): Promise<unknown> {
-  // A builder of the enclosing transaction keeps its runner, in whose `data` subscribers store their state.
-  const own = isBuilder(source) ? runnerOf(source) : undefined;
-  const runner = own instanceof PooledQueryRunner && own.isTransactionActive ? own : batchRunner;
   let affected = 0;
   const query: InterceptedQuery = async (statement, following) => {
     const result = await runner.query(...statement, true, following);

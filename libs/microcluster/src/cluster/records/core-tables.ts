@@ -1,5 +1,6 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
+import { outsideReadTransaction } from '@microcluster/dqlite/internal';
 import { readSchemaState } from '../../database/migrations/apply/schema-state.js';
 import { executorOn } from '../../database/sql/any-connection.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
@@ -90,12 +91,14 @@ export class CoreTables {
     const database = this.dataSource.driver.engine;
     const callOptions: SqlCallOptions = { consistency: 'linearizable', ...options, internal: true };
     if (direct) return work(tablesOf(executorOn(database, callOptions)));
+    const { dataSource } = this;
     // Hold no connection. The framework has only two, and a read that waits for a quorum would block diagnostics.
-    const runner = this.dataSource.createQueryRunner();
+    // Join no read transaction, whose snapshot may still have a revoked token or a removed member.
+    const runner = outsideReadTransaction(dataSource.driver, () => dataSource.createQueryRunner());
     const executor = executorOf(runner);
     const tables = tablesOf(executor, this.lastSeen.watch(executor, database));
     try {
-      return await this.dataSource.withOptions(callOptions, () => work(tables));
+      return await dataSource.withOptions(callOptions, () => work(tables));
     } finally {
       await runner.release();
     }
