@@ -2,12 +2,10 @@
 import {
   type DataSource,
   type EntityManager,
-  type EntityTarget,
   type InsertResult,
   MigrationExecutor,
   type ObjectLiteral,
   type QueryRunner,
-  type SelectQueryBuilder,
 } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
 import type { Consistency } from '../client/index.js';
@@ -18,8 +16,7 @@ import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { runBatch } from './writes/batch.js';
 import { parseBatch } from './writes/batch-input.js';
 import type { BatchResults, BatchStatement } from './writes/batch-types.js';
-import { CachingSelectQueryBuilder } from './compat/finds/caching-select-builder.js';
-import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
+import { addOverrides } from './compat/overrides.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { trackCacheCalls } from './compat/unawaited-operations.js';
 import {
@@ -265,31 +262,6 @@ export class DqliteDataSource extends SqliteDataSource {
     return retryCalls(fn, options, deadlineMs);
   }
 
-  override createQueryBuilder<Entity extends ObjectLiteral>(
-    entityClass: EntityTarget<Entity>,
-    alias: string,
-    queryRunner?: QueryRunner,
-  ): SelectQueryBuilder<Entity>;
-  override createQueryBuilder(queryRunner?: QueryRunner): SelectQueryBuilder<ObjectLiteral>;
-  /** Like TypeORM's method, but the builder reads back the rows that it writes. */
-  override createQueryBuilder<Entity extends ObjectLiteral>(
-    entityOrRunner?: EntityTarget<Entity> | QueryRunner,
-    alias?: string,
-    queryRunner?: QueryRunner,
-  ): SelectQueryBuilder<Entity> | SelectQueryBuilder<ObjectLiteral> {
-    if (alias === undefined) {
-      const runner = isQueryRunner(entityOrRunner) ? entityOrRunner : undefined;
-      return new DqliteSelectQueryBuilder<ObjectLiteral>(this, runner);
-    }
-    if (entityOrRunner === undefined || isQueryRunner(entityOrRunner)) {
-      throw new DqliteError('MISUSE', {
-        what: 'createQueryBuilder',
-        reason: 'an alias needs an entity',
-      });
-    }
-    return CachingSelectQueryBuilder.of(this, this.getMetadata(entityOrRunner), alias, queryRunner);
-  }
-
   /**
    * Like TypeORM's method, but rejects statements that change a connection's state, because the next call may use
    * another connection.
@@ -310,7 +282,7 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   override createEntityManager(queryRunner?: QueryRunner): EntityManager {
-    return new IncrementManager(this, queryRunner);
+    return addOverrides(super.createEntityManager(queryRunner), IncrementManager);
   }
 
   /**
@@ -332,10 +304,6 @@ export class DqliteDataSource extends SqliteDataSource {
       await runner.release();
     }
   }
-}
-
-function isQueryRunner(value: unknown): value is QueryRunner {
-  return value instanceof PooledQueryRunner;
 }
 
 poseAsDataSource(DqliteDataSource);

@@ -9,7 +9,6 @@ import {
 } from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RecordedFind } from '../../src/typeorm/compat/finds/recorded-find.js';
-import { DqliteSelectQueryBuilder } from '../../src/typeorm/compat/select-query-builder.js';
 import { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -20,7 +19,7 @@ import {
   VARIANTS,
   variedEntities,
 } from './find-cache.fixture.js';
-import { CHANGES, fill, FINDS, MODELS } from './find-one.fixture.js';
+import { fill, MODELS } from './find-one.fixture.js';
 
 const SERIES_PER_MODEL = 15;
 
@@ -30,11 +29,10 @@ function spyOn(target: object, method: string) {
   return spy;
 }
 
-/** Runs `work` on builders that have no cache. */
+/** A wrapper of `createQueryBuilder()` turns the cache off. */
 async function withoutCache<T>(db: DqliteDataSource, work: () => Promise<T>): Promise<T> {
   const { createQueryBuilder } = DqliteDataSource.prototype;
-  db.createQueryBuilder = (...args) =>
-    new DqliteSelectQueryBuilder(createQueryBuilder.apply(db, args));
+  db.createQueryBuilder = (...args) => createQueryBuilder.apply(db, args);
   try {
     return await work();
   } finally {
@@ -124,8 +122,7 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
       MODELS,
       VARIANTS,
       several(SERIES),
-      several(FINDS),
-      async (model, variant, allSeries, finds) => {
+      async (model, variant, allSeries) => {
         const code = new ApplicationCode();
         const entities = variedEntities(model, { ...variant, transformer: 'none' }, code);
         const database = databases.fresh();
@@ -158,18 +155,6 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
             if ('name' in outcome) counts.failed += 1;
             else if (outcome.json.includes('{')) counts.found += 1;
           }
-        }
-        // A builder that is changed or inspected after its find options must have all of them.
-        for (const [at, find] of finds.entries()) {
-          const work = async () => {
-            const { where } = argumentOf({ ...allSeries[at], method: 'find' }, 0, code);
-            const builder = db
-              .createQueryBuilder('E0', 'E0')
-              .setFindOptions({ ...find.options, where });
-            if (find.change) CHANGES[find.change](builder);
-            return [await builder[find.method](), builder.getQueryAndParameters()];
-          };
-          await expectSame(db, code, work, { find, series: allSeries[at] });
         }
         await db.destroy();
       },
@@ -223,10 +208,10 @@ describe.each(ENGINES)('the cache for finds on $name', (engine) => {
   it('does not depend on options that the caller changes later', async () => {
     const db = await library();
     const options = { where: { id: 1 }, select: { id: true, price: true } };
-    const builder = db.createQueryBuilder('Book', 'Book').setFindOptions(options);
+    const first = db.manager.findOne('Book', options);
     options.select.price = false;
 
-    expect(await builder.addOrderBy('Book.id').getOne()).toHaveProperty('price');
+    expect(await first).toHaveProperty('price');
     expect(await db.manager.findOne('Book', options)).not.toHaveProperty('price');
   });
 

@@ -9,6 +9,9 @@ import { CHANGES, entitiesOf, fill, type Find, FINDS, MODELS } from './find-one.
 
 const FINDS_PER_MODEL = 40;
 
+/** A subclass takes TypeORM's path. */
+class TwoQueries extends SelectQueryBuilder<ObjectLiteral> {}
+
 async function outcomeOf(
   builder: SelectQueryBuilder<ObjectLiteral>,
   { options, change, method }: Find,
@@ -78,7 +81,7 @@ describe.each(ENGINES)('findOne() with a join on $name', (engine) => {
       await fill(db, model);
       const hasPaginated = watchPages(db);
       for (const find of generated) {
-        const expected = await outcomeOf(new SelectQueryBuilder(db), find);
+        const expected = await outcomeOf(new TwoQueries(db), find);
         const needsTwoQueries = hasPaginated();
         const actual = await outcomeOf(db.createQueryBuilder(), find);
         expect(actual, fc.stringify(find)).toStrictEqual(expected);

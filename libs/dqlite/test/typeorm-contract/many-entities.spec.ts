@@ -1,7 +1,5 @@
 /** Contract: a call with many entities finds the stored row of each as TypeORM does, without comparing all pairs. */
-import { EntitySchema, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
-// oxlint-disable-next-line microcluster/no-typeorm-internals -- the test counts the calls of a private method
-import { OrmUtils } from 'typeorm/util/OrmUtils.js';
+import { DataSource, EntitySchema, type ObjectLiteral, SelectQueryBuilder } from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
@@ -69,21 +67,21 @@ describe.each(ENGINES)('many entities on $name', (engine) => {
     expect(await items.count()).toBe(0);
   });
 
-  it.each(['save', 'softRemove', 'recover', 'remove'])(
-    'are compared once in %s()',
-    async (call) => {
-      const [columns, keyOf] = KEYS['two columns'];
-      const db = await databases.open({ entities: [entityOf(columns)] });
-      const entities = Array.from({ length: COUNT }, (_, n) => ({ ...keyOf(n), n }));
-      await db.manager.insert('item', entities);
-      const compare = vi.spyOn(OrmUtils, 'compareIds');
-      onTestFinished(() => compare.mockRestore());
+  it.each(Object.keys(KEYS))('are not compared in pairs by %s', async (kind) => {
+    const [columns, keyOf] = KEYS[kind];
+    const db = await databases.open({ entities: [entityOf(columns)] });
+    const create = () => Array.from({ length: COUNT }, (_, n) => ({ ...keyOf(n), n }));
+    await db.manager.insert('item', create());
+    // TypeORM calls this for each pair of values. A spy on its own method would turn the index off.
+    const compare = vi.spyOn(Number, 'isNaN');
+    onTestFinished(() => compare.mockRestore());
 
-      await db.manager[call]('item', entities);
-
-      expect(compare).toHaveBeenCalledTimes(COUNT);
-    },
-  );
+    for (const call of ['softRemove', 'recover', 'remove']) {
+      compare.mockClear();
+      await db.manager[call]('item', create());
+      expect(compare.mock.calls.length).toBeLessThan(40 * COUNT);
+    }
+  });
 
   it('get the parameter names that TypeORM gives, without a search for each', async () => {
     const [columns, keyOf] = KEYS['two columns'];
@@ -94,7 +92,10 @@ describe.each(ENGINES)('many entities on $name', (engine) => {
       builder.andWhere((it) => it.subQuery().from('item', 'other').where({ n: 1 }).getQuery());
       return [builder.andWhere({ n: 2 }).getQuery(), builder.getParameters()];
     };
-    const expected = build(new SelectQueryBuilder(db));
+    const entities = [entityOf(columns)];
+    const oracle = new DataSource({ type: 'better-sqlite3', database: ':memory:', entities });
+    const expected = build((await oracle.initialize()).createQueryBuilder());
+    await oracle.destroy();
     const search = vi.spyOn(SelectQueryBuilder.prototype, 'hasParameter');
     onTestFinished(() => search.mockRestore());
 

@@ -47,14 +47,15 @@ describe.each(ENGINES)('the diagnostics channel on $name', (engine) => {
 
   it('tells whether a find has reused its SQL', async () => {
     const { manager } = await databases.open({ entities: [Note] });
-    await manager.findBy(Note, { id: 1 });
 
     const messages = await published(async () => {
+      await manager.findBy(Note, { id: 1 });
       await manager.findBy(Note, { id: 2 });
       await manager.createQueryBuilder(Note, 'note').where({ id: 3 }).getMany();
     });
 
     expect(messages).toMatchObject([
+      { isCached: false, parameters: [1] },
       { isCached: true, parameters: [2] },
       { isCached: false, parameters: [3] },
     ]);

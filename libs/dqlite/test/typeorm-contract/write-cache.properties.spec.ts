@@ -1,15 +1,7 @@
 /** Contract: a write whose shape is cached has the statements, results and effects of one whose shape is not. */
+import { createRequire } from 'node:module';
 import * as fc from 'fast-check';
-import {
-  EntitySchema,
-  In,
-  IsNull,
-  MoreThan,
-  Not,
-  type ObjectLiteral,
-  QueryBuilder,
-  Raw,
-} from 'typeorm';
+import { EntitySchema, In, IsNull, MoreThan, Not, type ObjectLiteral, Raw } from 'typeorm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { casesOf } from '../fuzz/cases.fixture.js';
@@ -159,6 +151,14 @@ async function outcomeOf(db: DqliteDataSource, write: Write) {
   return comparable({ ...outcome, calls, rows });
 }
 
+/** Only the replacement of property names calls this helper. A spy on the builder would turn the cache off. */
+function spyOnReplacements() {
+  const helper = createRequire(import.meta.url)('typeorm/util/escapeRegExp.js');
+  const spy = vi.spyOn(helper, 'escapeRegExp');
+  onTestFinished(() => spy.mockRestore());
+  return spy;
+}
+
 const [embedded] = ENGINES;
 
 describe('the cached SQL of writes', () => {
@@ -166,10 +166,9 @@ describe('the cached SQL of writes', () => {
 
   it('equals the uncached SQL for generated entities, options and values', async () => {
     const counts = { all: 0, failed: 0, cached: 0 };
-    const replace = vi.spyOn(QueryBuilder.prototype, 'replacePropertyNamesForTheWholeQuery');
-    onTestFinished(() => replace.mockRestore());
+    const replace = spyOnReplacements();
     const replaced = () => {
-      const count = replace.mock.calls.filter(([it]) => !it.startsWith('SELECT')).length;
+      const count = replace.mock.calls.length;
       replace.mockClear();
       return count;
     };
@@ -211,8 +210,7 @@ describe('the cached SQL of writes', () => {
 
   it('forgets old shapes', async () => {
     const db = await databases.open({ entities: [Item] });
-    const replace = vi.spyOn(QueryBuilder.prototype, 'replacePropertyNamesForTheWholeQuery');
-    onTestFinished(() => replace.mockRestore());
+    const replace = spyOnReplacements();
     const build = (n: number) =>
       db
         .createQueryBuilder()

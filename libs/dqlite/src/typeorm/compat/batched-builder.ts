@@ -1,8 +1,9 @@
 /** Runs a query builder as TypeORM does, but hands its statement to a batch. */
+import { types } from 'node:util';
 import {
   InstanceChecker,
   type ObjectLiteral,
-  type QueryBuilder,
+  QueryBuilder,
   type QueryRunner,
   type SelectQueryBuilder,
 } from 'typeorm';
@@ -11,8 +12,12 @@ import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMa
 import { DqliteError } from '../../errors/index.js';
 import { copyParameter } from '../../values.js';
 import { type InterceptedQuery, interceptQuery } from './execute-hooks.js';
+import { originalMethods } from './original-methods.js';
+import { hasSubclass } from './overrides.js';
 
 export type Builder = QueryBuilder<ObjectLiteral>;
+
+const hasOriginalClone = originalMethods([QueryBuilder], ['clone']);
 
 /** A relation builder is not one of them, because its methods run their statements at once. */
 export function isBuilder(value: unknown): value is Builder {
@@ -30,12 +35,29 @@ export function runnerOf(builder: Builder): QueryRunner | undefined {
   return builder['queryRunner'];
 }
 
-/** Copies a builder, which the application may change or execute again. */
+/**
+ * Copies a builder, which the application may change or execute again.
+ *
+ * @throws DqliteError `STATEMENT_REFUSED` if the copy could lack code or state that the application has added
+ */
 export function copyOf(builder: Builder): Builder {
-  const copy = builder.clone().useTransaction(false);
+  const copy = builder.clone();
+  const advice =
+    'a batch runs the result of clone(); override that method to keep it, or use transaction()';
+  if (types.isProxy(builder) && !types.isProxy(copy)) refuse('a Proxy around its builder', advice);
+  if (hasSubclass(builder) && hasOriginalClone(builder))
+    refuse(`the builder class ${builder.constructor.name}`, advice);
+  for (const name of Reflect.ownKeys(builder).filter((it) => !Object.hasOwn(copy, it))) {
+    const property = Object.getOwnPropertyDescriptor(builder, name) ?? {};
+    // A function can refer to the original builder.
+    if (property.get || typeof property.value === 'function')
+      refuse(`its own method ${String(name)}()`, advice);
+    Object.defineProperty(copy, name, property);
+  }
   // Copy the options too, because clone() drops the values of setOption(), also in the builders that it contains.
   const { options, insertFromSelect, commonTableExpressions } = builder.expressionMap;
   Object.assign(copy.expressionMap, {
+    useTransaction: false,
     options: [...options],
     insertFromSelect,
     commonTableExpressions: [...commonTableExpressions],
@@ -113,14 +135,22 @@ async function select(
   query: InterceptedQuery,
 ): Promise<unknown> {
   const { expressionMap: map } = copy;
-  // Do not use setQueryRunner(), because entities would keep that runner for their lazy relations.
-  copy['obtainQueryRunner'] = (): QueryRunner =>
-    interceptQuery(runner, false, (statement) => {
-      // By now, TypeORM has added the attributes of @RelationId().
-      if (map.relationIdAttributes.some(({ relation }) => !relation.isWithJoinColumn))
-        needsResult('relation ids from another table', 'plain SQL');
-      return query(statement);
-    });
+  const intercepted = interceptQuery(runner, false, (statement) => {
+    // By now, TypeORM has added the attributes of @RelationId().
+    if (map.relationIdAttributes.some(({ relation }) => !relation.isWithJoinColumn))
+      needsResult('relation ids from another table', 'plain SQL');
+    return query(statement);
+  });
+  const obtain = copy['obtainQueryRunner'];
+  const queryRunner = runnerOf(copy);
+  // Set the runner only for this call, because entities would keep it for their lazy relations.
+  copy['obtainQueryRunner'] = (): QueryRunner => {
+    try {
+      return obtain.call(copy.setQueryRunner(intercepted));
+    } finally {
+      Object.assign(copy, { queryRunner });
+    }
+  };
   return entityColumns(map).length > 0 ? copy.getMany() : copy.getRawMany();
 }
 

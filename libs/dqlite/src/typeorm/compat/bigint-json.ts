@@ -4,9 +4,8 @@
  */
 import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
 import type { SqlRow } from '../../engine/engine.js';
-import { requireApi } from './require-api.js';
+import { wrapMethod } from './original-methods.js';
 
-const METHOD = 'hashEntityIds';
 let isPatched = false;
 
 /**
@@ -17,17 +16,15 @@ let isPatched = false;
  */
 export function allowBigintKeys(): void {
   if (isPatched) return;
-  const { prototype } = RawSqlResultsToEntityTransformer;
-  const original: unknown = Reflect.get(prototype, METHOD);
-  requireApi(typeof original === 'function', `RawSqlResultsToEntityTransformer.${METHOD}()`);
   isPatched = true;
-  Object.defineProperty(prototype, METHOD, {
-    configurable: true,
-    writable: true,
-    value(this: unknown, relation: unknown, ids: object): unknown {
-      return Reflect.apply(original, this, [relation, stringifyBigints(ids)]);
-    },
-  });
+  wrapMethod(
+    RawSqlResultsToEntityTransformer,
+    'hashEntityIds',
+    (hash: (relation: unknown, ids: object) => unknown) =>
+      function (this: unknown, relation: unknown, ids: object): unknown {
+        return hash.call(this, relation, stringifyBigints(ids));
+      },
+  );
 }
 
 /** Makes rows with bigints serializable for the query cache, without changing their values. */

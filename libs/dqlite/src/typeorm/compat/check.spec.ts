@@ -90,7 +90,8 @@ describe('the check of TypeORM methods', () => {
       DqliteSoftDeleteQueryBuilder,
       DqliteDeleteQueryBuilder,
     ].flatMap(({ prototype }) => {
-      const base: object = Object.getPrototypeOf(prototype);
+      // A class of overrides extends a proxy of TypeORM's prototype.
+      const base: object = Object.getPrototypeOf(prototype).constructor.prototype;
       const checked = REQUIRED_METHODS.find(([, target]) => target === base)?.[2] ?? [];
       return Object.getOwnPropertyNames(prototype).filter(
         (name) => name !== 'constructor' && name in base && !checked.includes(name),

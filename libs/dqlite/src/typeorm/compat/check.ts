@@ -34,7 +34,6 @@ import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { isDqliteError } from '../../errors/index.js';
 import { NOW } from '../values/column-types.js';
 import { adjustWrite } from './built-writes.js';
-import { FIND_METHODS } from './finds/find-methods.js';
 import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
 import { COPY } from './table-rebuild.js';
 
@@ -105,26 +104,24 @@ export const REQUIRED_METHODS: readonly (readonly [
     SelectQueryBuilder.prototype,
     [
       ...WHERE_METHODS,
-      ...FIND_METHODS,
+      'applyFindOptions',
       'buildWhere',
       'computeDistinctCountExpression',
+      'createComment',
       'createLimitOffsetExpression',
       'createLockExpression',
       'createOrderByCombinedWithSelectExpression',
       'createSelectDistinctExpression',
       'createWhereClausesExpression',
-      'delete',
+      'executeEntitiesAndRawResults',
+      'getPredicates',
+      'getQueryAndParameters',
       'getSql',
-      'insert',
+      'loadRawResults',
       'mergeExpressionMap',
       'obtainQueryRunner',
       'replacePropertyNamesForTheWholeQuery',
-      'restore',
-      'relation',
-      'softDelete',
-      'update',
       'validateOrderByCondition',
-      'whereInIds',
     ],
   ],
   [

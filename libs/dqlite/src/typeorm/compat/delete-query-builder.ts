@@ -8,12 +8,13 @@ import {
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { executeWrite, writingRunner } from './autocommit.js';
 import { storedCondition } from './finds/find-conditions.js';
+import { ownClass } from './overrides.js';
 import { withColumnNames } from './property-names.js';
 
 /** Converts the operands of conditions to their stored form. */
-export class DqliteDeleteQueryBuilder<
-  Entity extends ObjectLiteral,
-> extends DeleteQueryBuilder<Entity> {
+export class DqliteDeleteQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
+  DeleteQueryBuilder,
+)<Entity> {
   override execute(): Promise<DeleteResult> {
     return executeWrite(this, () => super.execute());
   }

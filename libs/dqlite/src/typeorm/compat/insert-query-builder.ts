@@ -4,13 +4,17 @@ import {
   InsertQueryBuilder,
   type InsertResult,
   type ObjectLiteral,
+  QueryBuilder,
   type QueryResult,
   type QueryRunner,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { DqliteError } from '../../errors/index.js';
 import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
 import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
+import { originalMethods } from './original-methods.js';
+import { baseOf, ownClass } from './overrides.js';
 import { withColumnNames } from './property-names.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../writes/insert-and-read.js';
 import { hasComputedValues } from '../writes/insert-raw.js';
@@ -19,21 +23,23 @@ import { type BuiltQuery, type EntityRows, withKeyColumns } from '../writes/read
 import { isSetOnUpdate } from '../values/defaults.js';
 import { changedDates, type Upsert } from '../writes/upserts.js';
 
+const hasOriginalValues = originalMethods([InsertQueryBuilder], ['createValuesExpression']);
+const hasOriginalBinding = originalMethods([QueryBuilder], ['getQueryAndParameters']);
+
 /**
  * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert has
  * updated a row. This builder reads each row in the transaction of the INSERT, by a key that is certain to identify it.
  */
-export class DqliteInsertQueryBuilder<
-  Entity extends ObjectLiteral,
-> extends InsertQueryBuilder<Entity> {
+export class DqliteInsertQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
+  InsertQueryBuilder,
+)<Entity> {
   /** The values of each row, recorded while TypeORM builds the statement. */
-  protected rows: Map<ColumnMetadata, InsertedValue>[] = [];
+  declare protected rows: Map<ColumnMetadata, InsertedValue>[];
   /** Set while another statement is built from recorded values. */
   private recorded: readonly InsertedRow[] | undefined;
-  /** Whether any value is raw SQL from the application. */
-  private hasExpressions = false;
 
   override async execute(): Promise<InsertResult> {
+    this.rows = [];
     if (!this.completesEntities) this.updateEntity(false);
     const result = await executeWrite(this, () => super.execute());
     restoreRaw(result);
@@ -68,16 +74,7 @@ export class DqliteInsertQueryBuilder<
     return super.createInsertExpression();
   }
 
-  /** Skips the search for property names unless the application wrote part of the statement. */
   protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
-    const { commonTableExpressions, insertFromSelect, onUpdate } = this.expressionMap;
-    const hasApplicationSql =
-      commonTableExpressions.length > 0 ||
-      insertFromSelect ||
-      onUpdate ||
-      this.hasExpressions ||
-      this.hasReturning;
-    if (!hasApplicationSql) return sql;
     return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
   }
 
@@ -92,6 +89,13 @@ export class DqliteInsertQueryBuilder<
 
   /** Builds the statement for a subset of the rows. Transformers do not run again, and no new UUID is generated. */
   private sqlFor(rows: readonly InsertedRow[]): string {
+    if (!hasOriginalValues(baseOf(this)) || !hasOriginalBinding(this)) {
+      throw new DqliteError('MISUSE', {
+        what: 'Replacing createValuesExpression() or getQueryAndParameters() of this insert',
+        reason:
+          'reading its generated values needs other statements, which would skip that method; replace getQuery() instead, or call updateEntity(false)',
+      });
+    }
     this.recorded = rows;
     try {
       return this.getQuery();
@@ -106,9 +110,6 @@ export class DqliteInsertQueryBuilder<
     column: ColumnMetadata,
   ): string {
     const sql = super.createColumnValueExpression(valueSets, index, column);
-    const valueSet = valueSets[index];
-    const given: unknown = valueSet && column.getEntityValue(valueSet);
-    this.hasExpressions ||= typeof given === 'function';
     this.rows[index]?.set(column, { sql, kind: this.kindOf(sql) });
     return sql;
   }

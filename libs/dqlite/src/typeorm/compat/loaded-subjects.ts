@@ -1,16 +1,37 @@
 /**
- * `save()`, `remove()`, `softRemove()` and `recover()` first load the stored entities. TypeORM then compares each of them
- * with each entity of the call, which blocks the event loop for seconds if there are thousands. This file makes the same
- * comparison, but only between entities whose keys can be equal.
+ * `save()`, `remove()`, `softRemove()` and `recover()` first load the stored entities. This file lets that read use the
+ * cache for finds. TypeORM then compares each stored entity with each entity of the call, which blocks the event loop
+ * for seconds if there are thousands. This file makes the same comparison, but only between entities with similar keys.
  */
-import type { EntityTarget, ObjectLiteral, QueryRunner } from 'typeorm';
+import { types } from 'node:util';
+import {
+  type EntityManager,
+  type EntityMetadata,
+  type EntityTarget,
+  type FindManyOptions,
+  type ObjectLiteral,
+  type QueryRunner,
+  Repository,
+} from 'typeorm';
 import type { Subject } from 'typeorm/persistence/Subject.js';
 import { SubjectDatabaseEntityLoader } from 'typeorm/persistence/SubjectDatabaseEntityLoader.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
+import { cachedFind, createsOriginalBuilders } from './finds/cached-find.js';
+import { originalMethods, wrapMethod } from './original-methods.js';
 import { SchemaQueryRunner } from './schema-query-runner.js';
+
+type Loader = SubjectDatabaseEntityLoader;
+type Target = EntityTarget<ObjectLiteral>;
 
 /** Up to this many entities, TypeORM's comparisons cost less than its query. */
 const MAX_UNINDEXED = 100;
+
+const isOriginalLoader = originalMethods([SubjectDatabaseEntityLoader], ['load']);
+const isOriginalRepository = originalMethods([Repository], ['createQueryBuilder']);
+const isOriginalComparison = originalMethods(
+  [OrmUtils],
+  ['compareIds', 'deepCompare', 'compare2Objects'],
+);
 let isPatched = false;
 
 /**
@@ -20,59 +41,94 @@ let isPatched = false;
 export function indexLoadedSubjects(): void {
   if (isPatched) return;
   isPatched = true;
-  const { prototype } = SubjectDatabaseEntityLoader;
-  const { load } = prototype;
-  prototype.load = function (this: SubjectDatabaseEntityLoader, operation): Promise<void> {
-    const { queryRunner, subjects } = this;
-    if (subjects.length <= MAX_UNINDEXED || !(queryRunner instanceof SchemaQueryRunner))
-      return load.call(this, operation);
-    const value = matchingRunner(queryRunner, subjects);
-    return load.call(Object.create(this, { queryRunner: { value } }), operation);
-  };
+  wrapMethod(SubjectDatabaseEntityLoader, 'load', (load: Loader['load']) => {
+    const isOriginal = isOriginalLoader({ load });
+    return function (this: Loader, operation): Promise<void> {
+      const { queryRunner, subjects } = this;
+      if (!isOriginal || !(queryRunner instanceof SchemaQueryRunner))
+        return load.call(this, operation);
+      const loader = new SubjectDatabaseEntityLoader(
+        loadingRunner(queryRunner, subjects),
+        subjects,
+      );
+      return load.call(loader, operation);
+    };
+  });
 }
 
-/** What the loader uses of a query runner. Its query matches the entities itself, and returns none. */
-function matchingRunner(
+/** What TypeORM's `load()` uses of a query runner, with the calls that it makes on a builder. */
+function loadingRunner(
   { dataSource, manager }: QueryRunner,
   subjects: readonly Subject[],
-): object {
-  const getRepository = (target: EntityTarget<ObjectLiteral>): object => ({
-    createQueryBuilder(): object {
-      const builder = manager.getRepository(target).createQueryBuilder();
-      const { getMany } = builder;
-      builder.getMany = async (): Promise<ObjectLiteral[]> => {
-        const group = subjects.filter(({ metadata }) => metadata.target === target);
-        match(group, await getMany.call(builder));
-        return [];
-      };
-      return builder;
-    },
+): QueryRunner {
+  const isIndexed = subjects.length > MAX_UNINDEXED && isOriginalComparison(OrmUtils);
+  const getRepository = (target: Target): object => ({
+    createQueryBuilder: () => ({
+      setFindOptions: (options: FindManyOptions) => ({
+        whereInIds: (ids: unknown) => ({
+          getMany(): Promise<ObjectLiteral[]> {
+            const stored = read(manager, target, options, ids);
+            if (!isIndexed) return stored;
+            const group = subjects.filter(({ metadata }) => metadata.target === target);
+            // Leave no entity for TypeORM to compare.
+            return stored.then((entities) => match(group, entities)).then(() => []);
+          },
+        }),
+      }),
+    }),
   });
-  return { dataSource, manager: { getRepository } };
+  return { dataSource, manager: { getRepository } } as QueryRunner;
+}
+
+function read(
+  manager: EntityManager,
+  target: Target,
+  options: FindManyOptions,
+  ids: unknown,
+): Promise<ObjectLiteral[]> {
+  const repository = manager.getRepository(target);
+  const builder = repository.createQueryBuilder();
+  const isUnseen =
+    !types.isProxy(repository) &&
+    isOriginalRepository(repository) &&
+    createsOriginalBuilders(repository.manager);
+  const cached = isUnseen ? cachedFind(builder, options, ids) : undefined;
+  return cached ?? builder.setFindOptions(options).whereInIds(ids).getMany();
 }
 
 /** As in TypeORM, each subject gets the first entity with its key. */
 function match(subjects: readonly Subject[], entities: readonly ObjectLiteral[]): void {
-  const index = new Map<string, Subject[]>();
-  for (const subject of subjects) {
-    const hash = hashOf(subject.identifier);
-    const similar = index.get(hash);
-    if (similar) similar.push(subject);
-    else index.set(hash, [subject]);
-  }
+  const waiting = subjects.filter((it) => it.identifier && !it.databaseEntity);
+  const metadata = waiting[0]?.metadata;
+  if (metadata === undefined) return;
+  const index = Map.groupBy(waiting, ({ identifier }) => hashOf(metadata, identifier));
   for (const entity of entities) {
-    const id = subjects[0]?.metadata.getEntityIdMap(entity);
-    for (const subject of index.get(hashOf(id)) ?? []) {
+    const id = metadata.getEntityIdMap(entity);
+    const hash = hashOf(metadata, id);
+    // A collation can find a row under another spelling of its key, which the key's `equals()` may accept too.
+    const similar = index.get(hash) ?? waiting;
+    for (const subject of similar) {
       if (!subject.databaseEntity && OrmUtils.compareIds(subject.identifier, id))
         subject.databaseEntity = entity;
     }
+    if (similar !== waiting)
+      index.set(
+        hash,
+        similar.filter((it) => !it.databaseEntity),
+      );
   }
 }
 
-/** Keys that `compareIds()` finds equal have the same hash. It omits objects that have their own rule for equality. */
-function hashOf(key: unknown): string {
-  if (typeof key !== 'object' || key === null) return String(key);
-  if (key.constructor !== Object || 'equals' in key) return '';
-  const names = Object.keys(key).toSorted();
-  return names.map((name) => hashOf(Reflect.get(key, name))).join();
+/** Keys that `compareIds()` finds equal have the same hash. An object of the application counts by its stored value. */
+function hashOf({ primaryColumns }: EntityMetadata, id: ObjectLiteral = {}): string {
+  return primaryColumns
+    .map((it) => hashOfValue(it.getEntityValue(id)) ?? hashOfValue(it.getEntityValue(id, true)))
+    .join();
+}
+
+function hashOfValue(value: unknown): string | undefined {
+  // TypeORM compares dates as strings, which have no milliseconds.
+  if (value instanceof Date) return String(Math.floor(value.getTime() / 1000));
+  if (value instanceof Uint8Array) return value.join(' ');
+  return typeof value === 'object' && value !== null ? undefined : String(value);
 }

@@ -5,9 +5,12 @@
  * The key is the statement before that step. It has the shape of the query and none of its parameters. TypeORM has by
  * then called every transformer and function, and generated every UUID, so the cache predicts nothing about values.
  */
-import type { EntityMetadata, ObjectLiteral, QueryBuilder } from 'typeorm';
+import { type EntityMetadata, type ObjectLiteral, QueryBuilder } from 'typeorm';
+import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import type { LRUCache } from 'lru-cache';
 import { sqlCache } from '../../sql/sql-cache.js';
+import { originalMethods } from './original-methods.js';
+import { baseOf } from './overrides.js';
 
 interface Replaced {
   /** Everything besides the statement on which TypeORM's result depends. */
@@ -17,12 +20,24 @@ interface Replaced {
 
 const caches = new WeakMap<readonly EntityMetadata[], LRUCache<string, Replaced>>();
 
+const hasOriginalStep = originalMethods([QueryBuilder], ['replacePropertyNamesForTheWholeQuery']);
+const escapesOriginally = originalMethods([QueryBuilder], ['escape']);
+export const hasOriginalEscape = originalMethods([AbstractSqliteDriver], ['escape']);
+
 /** @param replace calls TypeORM's `replacePropertyNamesForTheWholeQuery()` */
 export function withColumnNames(
-  { dataSource: { entityMetadatas }, expressionMap: map }: QueryBuilder<ObjectLiteral>,
+  builder: QueryBuilder<ObjectLiteral>,
   statement: string,
   replace: () => string,
 ): string {
+  const { entityMetadatas, driver } = builder.dataSource;
+  if (
+    !hasOriginalStep(baseOf(builder)) ||
+    !escapesOriginally(builder) ||
+    !hasOriginalEscape(driver)
+  )
+    return replace();
+  const { expressionMap: map } = builder;
   const inputs: unknown[] = [map.disableEscaping];
   for (const alias of map.aliases) {
     if (alias.hasMetadata) inputs.push(alias.metadata, map.aliasNamePrefixingEnabled && alias.name);

@@ -1,97 +1,55 @@
-/** The entry point of every query builder of the data source. */
+/** Our overrides of the SELECT builder. */
 import {
-  type DeleteQueryBuilder,
-  type EntityTarget,
-  type InsertQueryBuilder,
+  type DataSource,
   InstanceChecker,
   type ObjectLiteral,
   type OrderByCondition,
   type QueryRunner,
-  type RelationQueryBuilder,
   SelectQueryBuilder,
-  type UpdateQueryBuilder,
 } from 'typeorm';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
-import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialEntity.js';
-import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
 import { rulesOf } from '../values/value-rules.js';
-import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { sentSql } from './display-sql.js';
 import { storedCondition } from './finds/find-conditions.js';
-import { ambientRelationBuilder } from './unawaited-operations.js';
+import { singleRowOrder, singleRowQuery, withChanges } from './finds/single-row-find.js';
+import { ownClass } from './overrides.js';
 import { withColumnNames } from './property-names.js';
 import { disableLocalReads } from './schema-query-runner.js';
-import { singleRowOrder, singleRowQuery, withChanges } from './finds/single-row-find.js';
-import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
-import { SqliteInsertBuilder } from './insert-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
 /** Up to 100 ids. A larger page gains little from preparing, and could exceed the limit on parameters. */
 const PAGE_IDS = /(?<= IN \()\d{1,15}(?:, \d{1,15}){0,99}(?=\)$)/;
 
-/** Creates our INSERT, UPDATE and DELETE builders instead of TypeORM's. */
-export class DqliteSelectQueryBuilder<
-  Entity extends ObjectLiteral,
-> extends SelectQueryBuilder<Entity> {
-  /** Set only while TypeORM starts a find that needs a single query. */
-  private singleRowOrder: OrderByCondition | undefined;
+/** The builders that are starting a find that needs a single query. */
+const singleRowOrders = new WeakMap<object, OrderByCondition>();
+let isInGetSql = false;
 
-  override insert(): InsertQueryBuilder<Entity> {
-    this.expressionMap.queryType = 'insert';
-    return (
-      rulesOf(this.dataSource).createInsertBuilder?.<Entity>(this) ??
-      new SqliteInsertBuilder<Entity>(this)
-    );
-  }
+/** Applications embed the result in plain SQL, which `portedFrom` does not convert. */
+export function forCaller(
+  dataSource: DataSource,
+  display: [string, unknown[]],
+): [string, unknown[]] {
+  return rulesOf(dataSource).convertsRows ? sentSql(display) : display;
+}
 
-  override update(): UpdateQueryBuilder<Entity>;
-  override update<E extends ObjectLiteral>(entity: EntityTarget<E>): UpdateQueryBuilder<E>;
-  override update(updateSet: QueryDeepPartialEntity<Entity>): UpdateQueryBuilder<Entity>;
-  override update<E extends ObjectLiteral>(
-    entity: EntityTarget<E>,
-    updateSet?: QueryDeepPartialEntity<E>,
-  ): UpdateQueryBuilder<E>;
-  override update(
-    tableName: string,
-    updateSet?: QueryDeepPartialEntity<Entity>,
-  ): UpdateQueryBuilder<Entity>;
-  override update(...args: readonly unknown[]): UpdateQueryBuilder<ObjectLiteral> {
-    const source: UpdateQueryBuilder<ObjectLiteral> = Reflect.apply(super.update, this, args);
-    return (
-      rulesOf(this.dataSource).createUpdateBuilder?.(source) ?? new DqliteUpdateQueryBuilder(source)
-    );
-  }
-
-  override delete(): DeleteQueryBuilder<Entity> {
-    return new DqliteDeleteQueryBuilder<Entity>(super.delete());
-  }
-
-  override relation<T extends ObjectLiteral = Entity>(...args: unknown[]): RelationQueryBuilder<T> {
-    return ambientRelationBuilder(Reflect.apply(super.relation, this, args));
-  }
-
-  override softDelete(): SoftDeleteQueryBuilder<Entity> {
-    return softDeleteBuilder(super.softDelete());
-  }
-
-  override restore(): SoftDeleteQueryBuilder<Entity> {
-    return softDeleteBuilder(super.restore());
-  }
-
+export class DqliteSelectQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
+  SelectQueryBuilder,
+)<Entity> {
   override getQueryAndParameters(): [string, unknown[]] {
-    return this.forCaller(super.getQueryAndParameters());
-  }
-
-  /** Applications embed the result in plain SQL, which `portedFrom` does not convert. */
-  protected forCaller(display: [string, unknown[]]): [string, unknown[]] {
-    return rulesOf(this.dataSource).convertsRows ? sentSql(display) : display;
+    const display = super.getQueryAndParameters();
+    return isInGetSql ? display : forCaller(this.dataSource, display);
   }
 
   /** The caller gets no values, so the SQL must not have the parameters that `portedFrom` adds. */
   override getSql(): string {
-    return super.getQueryAndParameters()[0];
+    isInGetSql = true;
+    try {
+      return super.getSql();
+    } finally {
+      isInGetSql = false;
+    }
   }
 
   /** An optimistic lock must compare its version with the current row, which a local copy may lack. */
@@ -105,20 +63,22 @@ export class DqliteSelectQueryBuilder<
   protected override executeEntitiesAndRawResults(
     runner: QueryRunner,
   ): Promise<{ entities: Entity[]; raw: unknown[] }> {
-    this.singleRowOrder = singleRowOrder(this);
-    if (!this.singleRowOrder) return super.executeEntitiesAndRawResults(runner);
+    const order = singleRowOrder(this);
+    if (!order) return super.executeEntitiesAndRawResults(runner);
+    singleRowOrders.set(this, order);
     this.take(undefined);
     try {
       return super.executeEntitiesAndRawResults(runner);
     } finally {
-      this.singleRowOrder = undefined;
+      singleRowOrders.delete(this);
       this.take(1);
     }
   }
 
   protected override loadRawResults(runner: QueryRunner): Promise<unknown> {
-    if (!this.singleRowOrder) return super.loadRawResults(runner);
-    const changes = singleRowQuery(this, this.singleRowOrder);
+    const order = singleRowOrders.get(this);
+    if (!order) return super.loadRawResults(runner);
+    const changes = singleRowQuery(this, order);
     return withChanges(this.expressionMap, changes, () => super.loadRawResults(runner));
   }
 
@@ -190,37 +150,16 @@ export class DqliteSelectQueryBuilder<
         reason: 'a read-only transaction does not block writers; use transaction()',
       });
     }
-    return '';
+    return withChanges(this.expressionMap, { lockMode: undefined }, () =>
+      super.createLockExpression(),
+    );
   }
-}
 
-function softDeleteBuilder<E extends ObjectLiteral>(
-  source: SoftDeleteQueryBuilder<E>,
-): SoftDeleteQueryBuilder<E> {
-  return (
-    rulesOf(source.dataSource).createSoftDeleteBuilder?.(source) ??
-    new DqliteSoftDeleteQueryBuilder(source)
-  );
-}
-
-// TypeORM declares this method private. It counts the distinct concatenations of the selected columns.
-Object.defineProperty(DqliteSelectQueryBuilder.prototype, 'computeDistinctCountExpression', {
-  value(this: SelectQueryBuilder<ObjectLiteral>, columns: readonly string[]): string {
+  /** Counts the distinct concatenations of the selected columns. The name is computed because the method is private. */
+  ['computeDistinctCountExpression' as string](columns: readonly string[]): string {
     const { countedValueSql } = rulesOf(this.dataSource);
     const values =
       countedValueSql && columns.length > 1 ? columns.map(countedValueSql) : [...columns];
-    return SelectQueryBuilder.prototype['computeDistinctCountExpression'].call(this, values);
-  },
-});
-
-/**
- * Converts a TypeORM query builder to ours. Libraries such as `typeorm-transactional` replace a data source's
- * `createQueryBuilder()` with TypeORM's own.
- */
-export function asDqliteBuilder<Entity extends ObjectLiteral>(
-  builder: SelectQueryBuilder<Entity>,
-): SelectQueryBuilder<Entity> {
-  return builder instanceof DqliteSelectQueryBuilder
-    ? builder
-    : new DqliteSelectQueryBuilder<Entity>(builder);
+    return super['computeDistinctCountExpression'](values);
+  }
 }

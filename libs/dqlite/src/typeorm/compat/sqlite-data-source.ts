@@ -7,6 +7,7 @@ import { DqliteError } from '../../errors/index.js';
 import { checkEntities } from '../values/entity-checks.js';
 import { rulesOf, type ValueRules } from '../values/value-rules.js';
 import { allowBigintKeys } from './bigint-json.js';
+import { overrideBuilders } from './builder-overrides.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
 import { indexLoadedSubjects } from './loaded-subjects.js';
 import { PooledDriver } from './pooled-driver.js';
@@ -27,6 +28,7 @@ export class SqliteDataSource extends DataSource {
     checkMembers();
     super({ ...options, ...POSE_AS_SQLITE });
     this.driver = new PooledDriver(this, engine, rules);
+    overrideBuilders(this);
     allowBigintKeys();
     indexLoadedSubjects();
   }

@@ -16,6 +16,8 @@ import { hasReturningClause, completingResult, restoreRaw } from './execute-hook
 import { executeWrite, writingRunner } from './autocommit.js';
 import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './finds/find-conditions.js';
+import { withChanges } from './finds/single-row-find.js';
+import { hasOnlyOriginalMethods, ownClass } from './overrides.js';
 import { withColumnNames } from './property-names.js';
 import { isSetOnUpdate } from '../values/defaults.js';
 import {
@@ -26,9 +28,9 @@ import {
   withKeyColumns,
 } from '../writes/read-back.js';
 
-export class DqliteUpdateQueryBuilder<
-  Entity extends ObjectLiteral,
-> extends UpdateQueryBuilder<Entity> {
+export class DqliteUpdateQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
+  UpdateQueryBuilder,
+)<Entity> {
   override async execute(): Promise<UpdateResult> {
     return finishResult(this, await executeWrite(this, () => super.execute()));
   }
@@ -41,7 +43,7 @@ export class DqliteUpdateQueryBuilder<
   }
 
   protected override createReturningExpression(type: ReturningType): string {
-    return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
+    return returningOnRequest(this.expressionMap, () => super.createReturningExpression(type));
   }
 
   protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
@@ -56,9 +58,9 @@ export class DqliteUpdateQueryBuilder<
   }
 }
 
-export class DqliteSoftDeleteQueryBuilder<
-  Entity extends ObjectLiteral,
-> extends SoftDeleteQueryBuilder<Entity> {
+export class DqliteSoftDeleteQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
+  SoftDeleteQueryBuilder,
+)<Entity> {
   override async execute(): Promise<UpdateResult> {
     return finishResult(this, await executeWrite(this, () => super.execute()));
   }
@@ -71,7 +73,7 @@ export class DqliteSoftDeleteQueryBuilder<
   }
 
   protected override createReturningExpression(type: ReturningType): string {
-    return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
+    return returningOnRequest(this.expressionMap, () => super.createReturningExpression(type));
   }
 
   protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
@@ -84,15 +86,24 @@ export class DqliteSoftDeleteQueryBuilder<
   ): WhereClauseCondition {
     return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
+}
+
+/** TypeORM would also return the columns that it reloads, which {@link updateAndRead} reads instead. */
+function returningOnRequest(map: QueryExpressionMap, create: () => string): string {
+  return hasReturningClause(map)
+    ? create()
+    : withChanges(map, { extraReturningColumns: [] }, create);
 }
 
 /** Runs the UPDATE, followed by a read of the columns that TypeORM reloads for the entities of `whereEntity()`. */
 async function updateAndRead<Entity extends ObjectLiteral>(
-  { expressionMap, dataSource: { driver } }: QueryBuilder<Entity>,
+  builder: QueryBuilder<Entity>,
   runner: QueryRunner,
   update: BuiltQuery,
   table: string,
 ): Promise<QueryResult> {
+  const { expressionMap } = builder;
+  const { driver } = builder.dataSource;
   const { mainAlias, whereEntities, wheres, returning } = expressionMap;
   const reloaded = reloadedColumns(expressionMap);
   if (reloaded.length === 0 || !mainAlias?.hasMetadata) return runner.query(...update, true);
@@ -120,7 +131,9 @@ async function updateAndRead<Entity extends ObjectLiteral>(
 
   const [write, read] = await queryAll(runner, update, [select]);
   // If another condition, such as a version check, excluded the entity, it must not get another writer's values.
-  const isExcluded = write.affected === 0 && wheres.length > whereEntities.length;
+  const isExcluded =
+    write.affected === 0 &&
+    (wheres.length > whereEntities.length || !hasOnlyOriginalMethods(builder));
   const rows = toEntityRows(isExcluded ? undefined : read, columns, keys.length);
   // RETURNING yields rows in any order, so a row can be matched to its entity only if there is exactly one.
   if (keys.length === 1 && write.records.length === 1)

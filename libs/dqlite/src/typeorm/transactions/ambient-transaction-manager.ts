@@ -9,15 +9,15 @@ import {
   type ObjectLiteral,
   type QueryRunner,
   QueryRunnerProviderAlreadyReleasedError,
-  type SelectQueryBuilder,
-  type TreeRepository,
+  TreeRepository,
 } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError, errorAfterCommit } from '../../errors/index.js';
 import { hasAutocommitted } from '../compat/autocommit.js';
+import { FindingManager } from '../compat/finds/finding-manager.js';
 import { whilePersisting } from '../compat/hydrated-values.js';
+import { baseOf } from '../compat/overrides.js';
 import { disableLocalReads } from '../compat/schema-query-runner.js';
-import { asDqliteBuilder } from '../compat/select-query-builder.js';
 import {
   needsTransaction,
   skipTransactionIfSingleStatement,
@@ -34,23 +34,16 @@ import {
  * Makes each write transaction ambient for its callback. Read transactions are not ambient, so writes can run
  * concurrently with them.
  */
-export class AmbientTransactionManager extends EntityManager {
-  override createQueryBuilder<Entity extends ObjectLiteral>(
-    entityClass: EntityTarget<Entity>,
-    alias: string,
-    queryRunner?: QueryRunner,
-  ): SelectQueryBuilder<Entity>;
-  override createQueryBuilder(queryRunner?: QueryRunner): SelectQueryBuilder<ObjectLiteral>;
-  /** Returns our query builder, even if a library has replaced the data source's `createQueryBuilder()`. */
-  override createQueryBuilder(...args: readonly unknown[]): SelectQueryBuilder<ObjectLiteral> {
-    return asDqliteBuilder(Reflect.apply(super.createQueryBuilder, this, args));
-  }
-
+export class AmbientTransactionManager extends FindingManager {
   override getTreeRepository<Entity extends ObjectLiteral>(
     target: EntityTarget<Entity>,
   ): TreeRepository<Entity> {
+    const repository = super.getTreeRepository(target);
     // Replace the prototype, because TypeORM creates and caches the repository, and has no option for its class.
-    return Object.setPrototypeOf(super.getTreeRepository(target), AmbientTreeRepository.prototype);
+    const isPlain = Object.getPrototypeOf(repository) === TreeRepository.prototype;
+    return isPlain
+      ? Object.setPrototypeOf(repository, AmbientTreeRepository.prototype)
+      : repository;
   }
 
   /** Reads from the leader, because `save()` would write the values of a stale copy back. */
@@ -125,7 +118,7 @@ function persist<T>(
       afterQueuedWrites(dataSource.driver, bound.queryRunner, () => {
         disableLocalReads(bound.queryRunner);
         const call = (given: readonly unknown[]): Promise<T> =>
-          Reflect.apply(EntityManager.prototype[method], bound, given);
+          Reflect.apply(Reflect.get(baseOf(manager), method), bound, given);
         const runner = bound.queryRunner;
         const isNested = runner instanceof TransactionalQueryRunner && runner.currentLevel();
         if (isNested && needsTransaction(dataSource, method, args))

@@ -2,19 +2,9 @@
  * The rules by which a data source converts and checks values. It chooses them once (`../choose-rules.ts`): the exact
  * rules in `exact/`, or with the option `portedFrom`, the rules of that database in `ported/`.
  */
-import type {
-  DataSource,
-  EntityMetadata,
-  FindOperator,
-  InsertQueryBuilder,
-  ObjectLiteral,
-  QueryBuilder,
-  QueryRunner,
-  UpdateQueryBuilder,
-} from 'typeorm';
+import type { DataSource, EntityMetadata, FindOperator, ObjectLiteral, QueryRunner } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { DqliteError } from '../../errors/index.js';
 import type { StatementEditor } from './statement-editor.js';
 import type { StatementWalker } from './statement-walker.js';
@@ -50,11 +40,10 @@ export interface ValueRules {
   checkRowCounts?(...counts: readonly unknown[]): void;
   /** SQL for one of several columns whose distinct concatenations `getCount()` counts. */
   countedValueSql?(column: string): string;
-  createInsertBuilder?<E extends ObjectLiteral>(source: QueryBuilder<E>): InsertQueryBuilder<E>;
-  createUpdateBuilder?<E extends ObjectLiteral>(source: QueryBuilder<E>): UpdateQueryBuilder<E>;
-  createSoftDeleteBuilder?<E extends ObjectLiteral>(
-    source: QueryBuilder<E>,
-  ): SoftDeleteQueryBuilder<E>;
+  /** The classes of overrides that replace those in `../compat/builder-overrides.ts`. */
+  readonly builders?: {
+    readonly [Kind in 'insert' | 'update' | 'softDelete']?: { readonly prototype: object };
+  };
   /** @returns undefined if TypeORM's `clearTable()` applies */
   clearTable?(runner: QueryRunner, table: string, cascade: boolean): Promise<void> | undefined;
 

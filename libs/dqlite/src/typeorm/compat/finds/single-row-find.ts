@@ -13,6 +13,7 @@ import type { Alias } from 'typeorm/query-builder/Alias.js';
 import type { JoinAttribute } from 'typeorm/query-builder/JoinAttribute.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { rulesOf } from '../../values/value-rules.js';
+import { runsOnlyOriginalCode } from './original-finds.js';
 
 type Builder = SelectQueryBuilder<ObjectLiteral>;
 type Changes = {
@@ -40,6 +41,7 @@ export function singleRowOrder(builder: Builder): OrderByCondition | undefined {
   const { cache } = dataSource.options;
   const isCached = map.cache ?? (typeof cache === 'object' && cache.alwaysEnabled);
   if (isCached || rulesOf(dataSource).convertsRows) return undefined;
+  if (!runsOnlyOriginalCode(builder)) return undefined;
   if (!joins.every(joinsOneRow) || !isPlainSelect(map)) return undefined;
 
   const columns = columnsOf(map);

@@ -221,7 +221,7 @@ export class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsert
 
 export class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
   /** The rows that were read back, without those that were ignored. */
-  private stored: ObjectLiteral[] = [];
+  private stored: ObjectLiteral[] | undefined;
 
   protected withConflictClause(insert: string, upsert: Upsert): string {
     return `${insert} ${mysqlConflictClause(upsert, this.entity)}`;
@@ -255,7 +255,7 @@ export class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBui
 
   /** The first id that was generated, or else the last one that was written. Undefined if that is unknown. */
   private insertId(affected: number, lastRowid: unknown): unknown {
-    const { entity, rows, stored, mayUpdate } = this;
+    const { entity, rows, stored = [], mayUpdate } = this;
     const id = entity?.primaryColumns.find((it) => it.generationStrategy === 'increment');
     if (affected === 0 || (entity && id === undefined)) return 0;
     if (mayUpdate && affected > 1) return undefined;

@@ -21,16 +21,18 @@ export const PORTED_RULES: Readonly<Record<PortedFrom, ValueRules>> = {
     ...commonRules('postgres'),
     // PostgreSQL also counts the rows with a NULL.
     countedValueSql: (column) => `quote(${column})`,
-    createInsertBuilder: (source) => new PostgresInsertBuilder(source),
+    builders: { insert: PostgresInsertBuilder },
     clearTable: (runner, table, cascade) => truncate(runner, 'postgres', table, cascade),
   },
   mysql: {
     ...commonRules('mysql'),
     // MySQL omits every row with a NULL. The quotes are needed because the walker rejects `||` on some columns.
     countedValueSql: (column) => `nullif(quote(${column}), 'NULL')`,
-    createInsertBuilder: (source) => new MysqlInsertBuilder(source),
-    createUpdateBuilder: (source) => new MysqlUpdateBuilder(source),
-    createSoftDeleteBuilder: (source) => new MysqlSoftDeleteBuilder(source),
+    builders: {
+      insert: MysqlInsertBuilder,
+      update: MysqlUpdateBuilder,
+      softDelete: MysqlSoftDeleteBuilder,
+    },
     // TypeORM rejects `cascade` on MySQL, as it does on SQLite.
     clearTable: (runner, table, cascade) =>
       cascade ? undefined : truncate(runner, 'mysql', table, false),

@@ -1,0 +1,90 @@
+/**
+ * Gives every query builder of our data sources our conversions and checks, whichever code creates it: TypeORM, a
+ * library that replaces `createQueryBuilder()`, or the application with a subclass. Builders of other data sources in
+ * the process stay as they are.
+ */
+import {
+  type DataSource,
+  DeleteQueryBuilder,
+  InsertQueryBuilder,
+  type ObjectLiteral,
+  QueryBuilder,
+  RelationQueryBuilder,
+  SelectQueryBuilder,
+  UpdateQueryBuilder,
+} from 'typeorm';
+import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
+import { DqliteError } from '../../errors/index.js';
+import { rulesOf } from '../values/value-rules.js';
+import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
+import { SqliteInsertBuilder } from './insert-query-builder.js';
+import { wrapMethod } from './original-methods.js';
+import { addOverrides, hasOverrides } from './overrides.js';
+import { requireApi } from './require-api.js';
+import { DqliteSelectQueryBuilder } from './select-query-builder.js';
+import { ambientRelationBuilder } from './unawaited-operations.js';
+import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
+
+type Builder = QueryBuilder<ObjectLiteral>;
+
+/** The data source holds the function, so that several copies of this package can share TypeORM's prototype. */
+const ADOPT = Symbol.for('microcluster.adoptBuilder');
+let isPatched = false;
+
+/** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` if TypeORM's builders no longer assign their data source */
+export function overrideBuilders(dataSource: DataSource): void {
+  Object.defineProperty(dataSource, ADOPT, { value: adopt });
+  if (!isPatched) patchBuilders();
+  isPatched = true;
+  requireApi(hasOverrides(new SelectQueryBuilder(dataSource)), 'the constructor of QueryBuilder');
+}
+
+function patchBuilders(): void {
+  // The constructor's assignment is the only step that all builders take. It leaves an ordinary property.
+  Object.defineProperty(QueryBuilder.prototype, 'dataSource', {
+    configurable: true,
+    set(this: Builder, value: DataSource | undefined): void {
+      const property = { value, configurable: true, enumerable: true, writable: true };
+      Object.defineProperty(this, 'dataSource', property);
+      if (value) adoptInto(value, this);
+    },
+  });
+  // `Object.setPrototypeOf()` removes the overrides. These methods run before a builder needs them.
+  for (const name of ['createComment', 'getPredicates']) wrapMethod(QueryBuilder, name, restoring);
+  for (const name of ['applyFindOptions', 'setLock'])
+    wrapMethod(SelectQueryBuilder, name, restoring);
+}
+
+function restoring(method: (this: Builder, ...args: unknown[]) => unknown): typeof method {
+  return function (...args) {
+    if (!hasOverrides(this) && ADOPT in this.dataSource) {
+      // The `execute()` of a write has already begun without its override.
+      if (!(this instanceof SelectQueryBuilder)) {
+        throw new DqliteError('MISUSE', {
+          what: 'Replacing the prototype of a query builder that writes',
+          reason: "it removes the data source's checks; call new YourBuilder(builder) instead",
+        });
+      }
+      adoptInto(this.dataSource, this);
+    }
+    return method.apply(this, args);
+  };
+}
+
+function adoptInto(dataSource: DataSource, builder: Builder): void {
+  Reflect.get(dataSource, ADOPT)?.(builder);
+}
+
+function adopt(builder: Builder): void {
+  const {
+    insert = SqliteInsertBuilder,
+    update = DqliteUpdateQueryBuilder,
+    softDelete = DqliteSoftDeleteQueryBuilder,
+  } = rulesOf(builder.dataSource).builders ?? {};
+  if (builder instanceof SelectQueryBuilder) addOverrides(builder, DqliteSelectQueryBuilder);
+  else if (builder instanceof InsertQueryBuilder) addOverrides(builder, insert);
+  else if (builder instanceof UpdateQueryBuilder) addOverrides(builder, update);
+  else if (builder instanceof SoftDeleteQueryBuilder) addOverrides(builder, softDelete);
+  else if (builder instanceof DeleteQueryBuilder) addOverrides(builder, DqliteDeleteQueryBuilder);
+  else if (builder instanceof RelationQueryBuilder) ambientRelationBuilder(builder);
+}

@@ -1,0 +1,100 @@
+/**
+ * Adds our overrides to an object that TypeORM or the application has created. The object keeps its identity, its
+ * properties and its class, and gets one more prototype in front of that class:
+ *
+ *     object -> our overrides -> the application's subclass, if any -> TypeORM's class
+ */
+import { types } from 'node:util';
+import { DqliteError } from '../../errors/index.js';
+import { type Class, originalMethods } from './original-methods.js';
+
+interface Layer {
+  /** The prototype that the object had before. */
+  readonly base: object;
+  /** Undefined if that prototype belongs to the application. */
+  readonly isOriginal: ((object: object) => boolean) | undefined;
+}
+
+/** Not a symbol, because the handlers of the application's proxies often expect strings. */
+const LAYER = 'dqliteLayer';
+/** TypeORM's class for each result of {@link ownClass}. */
+const standIns = new WeakMap<Class, Class>();
+const prototypes = new WeakMap<Class, WeakMap<object, object>>();
+
+/**
+ * The base for a class of overrides. In that class, `super` refers to the object's own class, which is `type` or a
+ * subclass. The class is never instantiated, so its fields cannot have initializers.
+ */
+export function ownClass<Type extends Class>(type: Type): Type {
+  const standIn = Object.assign(function () {}, {
+    prototype: new Proxy(type.prototype, {
+      get: (target, name, object) =>
+        name === LAYER ? undefined : Reflect.get(layerOf(object)?.base ?? target, name, object),
+    }),
+  });
+  standIns.set(standIn, type);
+  return standIn as Class as Type;
+}
+
+/**
+ * @param overrides extends a result of {@link ownClass}
+ * @throws DqliteError `MISUSE` if a helper of `overrides` would hide a member of the application's subclass
+ */
+export function addOverrides<T extends object>(object: T, overrides: Class): T {
+  if (hasOverrides(object)) return object;
+  const base: object = Object.getPrototypeOf(object);
+  const known = prototypes.getOrInsertComputed(overrides, () => new WeakMap());
+  const prototype = known.getOrInsertComputed(base, () => createPrototype(base, overrides));
+  return Object.setPrototypeOf(object, prototype);
+}
+
+export function hasOverrides(object: object): boolean {
+  return layerOf(object) !== undefined;
+}
+
+/** The prototype whose methods our overrides call. */
+export function baseOf(object: object): object {
+  return layerOf(object)?.base ?? object;
+}
+
+export function hasSubclass(object: object): boolean {
+  return !Object.hasOwn(Object.getPrototypeOf(object), LAYER) || !layerOf(object)?.isOriginal;
+}
+
+/** Whether every method that the object can run is TypeORM's or ours, and no proxy can observe the calls. */
+export function hasOnlyOriginalMethods(object: object): boolean {
+  if (types.isProxy(object) || hasSubclass(object)) return false;
+  return layerOf(object)?.isOriginal?.(object) === true;
+}
+
+function layerOf(object: object): Layer | undefined {
+  return (object as { [LAYER]?: Layer })[LAYER];
+}
+
+function createPrototype(base: object, overrides: Class): object {
+  const ours = lineageOf(overrides);
+  const type = standIns.get(ours.pop() ?? overrides) ?? overrides;
+  const { constructor: _, ...members }: PropertyDescriptorMap = Object.assign(
+    {},
+    ...ours.toReversed().map(({ prototype }) => Object.getOwnPropertyDescriptors(prototype)),
+  );
+  const hidden = Object.keys(members).find((name) => name in base && !(name in type.prototype));
+  if (hidden !== undefined) {
+    throw new DqliteError('MISUSE', {
+      what: `The member '${hidden}' of ${base.constructor.name}`,
+      reason: 'the data source adds a member of that name; rename yours',
+    });
+  }
+  const isVisible = originalMethods([...ours, ...lineageOf(type)]);
+  const overridden = Object.keys(members).filter((name) => name in type.prototype);
+  const isBeneath = originalMethods(lineageOf(type), overridden);
+  const isOriginal = (object: object): boolean => isVisible(object) && isBeneath(base);
+  const layer: Layer = { base, isOriginal: base === type.prototype ? isOriginal : undefined };
+  return Object.create(base, { ...members, [LAYER]: { value: layer } });
+}
+
+/** A class, followed by those that it extends. */
+function lineageOf(type: Class): Class[] {
+  const parent: Class = Object.getPrototypeOf(type);
+  return parent.prototype ? [type, ...lineageOf(parent)] : [type];
+}
