@@ -2,9 +2,10 @@
  * The path of a query, from a repository to the database. Start here to follow one, or subscribe to the channel in
  * `../sql/rewrites/query-channel.ts` to see what the steps have done to it.
  *
- * 1. The entity manager (`transactions/ambient-transaction-manager.ts`) and the query builders (`compat/`) let TypeORM
- *    write SQL with named parameters. The value rules (`values/value-rules.ts`) convert the values of entities and the
- *    operands of find operators. A find may reuse the SQL of an earlier one (`compat/finds/`).
+ * 1. The entity manager (`transactions/ambient-transaction-manager.ts`) and the query builders let TypeORM write SQL
+ *    with named parameters. Every builder has our overrides in front of its own class (`compat/builder-overrides.ts`),
+ *    and they let the value rules (`values/value-rules.ts`) convert the values of entities and the operands of find
+ *    operators. A find may reuse the SQL of an earlier one, if that skips no code of the application (`compat/finds/`).
  * 2. {@link bindBuilderQuery} applies {@link BUILDER_STEPS}, and replaces the names with placeholders. Plain SQL skips
  *    this step.
  * 3. The query runner (`pooled-query-runner.ts`) logs the statement, and calls the subscribers.
@@ -27,6 +28,7 @@ import { type QueryOrigin, startOrigin } from '../sql/rewrites/query-channel.js'
 import { rewrite } from '../sql/rewrites/rewrites.js';
 import { adjustWrite } from './compat/built-writes.js';
 import { displaySql, parameterizedSql } from './compat/display-sql.js';
+import { inlineNumbers } from './compat/inlined-numbers.js';
 import { toSqlParameters } from './values/parameters.js';
 import { convertValues } from './values/statement-plans.js';
 import {
@@ -40,6 +42,8 @@ type BuilderStep = (statement: NamedStatement, dataSource: DataSource) => NamedS
 
 /** These steps need the entities' metadata, and work on SQL that is not yet valid, such as `IN (:...ids)`. */
 const BUILDER_STEPS = Object.entries<BuilderStep>({
+  // Writes a number into the SQL where a bound value would mean something else, as in `ORDER BY :column`.
+  inlineNumbers,
   // Binds the amount of `increment()`, so that all amounts share one prepared statement.
   bindIncrement: (it, dataSource) => rulesOf(dataSource).bindIncrement?.(it) ?? it,
   // Gives TypeORM's timestamps milliseconds, adds the assignments of `onUpdate`, and returns `jsonb` as text.

@@ -25,7 +25,7 @@ const queries = new WeakMap<
 >();
 
 /** A named parameter in a query builder. With three dots, it expands to every value of a list. */
-const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
+export const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
 
 /** A statement, split at its named parameters. */
 interface Template {
