@@ -61,6 +61,7 @@ export { observing, type TransactionObserver } from './engine/observe-engine.js'
 export * from './sql/create-table.js';
 export * from './sql/sql-names.js';
 export * from './sql/sql-tree.js';
+export { statementEffect, type StatementEffect } from './sql/statement-effect.js';
 export { statementHead } from './sql/statement-head.js';
 export {
   readReplication,

@@ -9,6 +9,7 @@ it.each([
   ['UPDATE OR FAIL "a ""b" SET c = 1', 'UPDATE', 'a "b'],
   ["REPLACE INTO 'it''s' VALUES (1)", 'REPLACE', "it's"],
   ['CREATE UNIQUE INDEX IF NOT EXISTS [by name] ON t (a)', 'CREATE', 'by name'],
+  ['DROP TABLE view', 'DROP', 'view'],
   ["SELECT 'INSERT INTO t'", 'SELECT', undefined],
   ['DELETE FROM', 'DELETE', undefined],
   ['WITH', '', undefined],

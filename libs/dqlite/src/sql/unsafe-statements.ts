@@ -41,14 +41,14 @@ export function findUnsafe(
 function findUnsafePragma(
   tokens: readonly Token[],
 ): { statement: string; reason: string } | undefined {
-  const { name, argument, value } = pragmaOf(tokens);
+  const { name, argument } = pragmaOf(tokens);
   const statement = `PRAGMA ${name.toLowerCase()}`;
   if (name === 'WAL_CHECKPOINT') return { statement, reason: CRASHES_SERVER };
   if (name === 'DELETE_DATABASE') {
     return { statement, reason: 'it would delete the database on all members' };
   }
-  if (argument === 'none') return undefined;
-  if (name === 'CACHE_SPILL' && !OFF.test(value)) {
+  if (argument === undefined) return undefined;
+  if (name === 'CACHE_SPILL' && !OFF.test(argument)) {
     return { statement, reason: 'large transactions fail when pages spill' };
   }
   const reason = UNSAFE_SETTERS.get(name);

@@ -126,5 +126,6 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
       await other.query('ALTER TABLE u RENAME TO t');
     }
     expect(await dataSource.query('PRAGMA index_list(t)')).toEqual([]);
+    expect(await dataSource.query('PRAGMA table_list = t')).toMatchObject([{ name: 't' }]);
   });
 });

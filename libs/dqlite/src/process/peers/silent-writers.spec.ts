@@ -69,6 +69,9 @@ describe('a silent client of another member', () => {
   it.each([
     ['an immediate transaction', ['BEGIN IMMEDIATE']],
     ['a deferred transaction that has written', ['BEGIN', 'INSERT INTO t VALUES (1)']],
+    ['a transaction that begins with a comment', ['/* job */ BEGIN IMMEDIATE']],
+    ['a write after a long comment', ['BEGIN', `/*${' '.repeat(50)}*/ INSERT INTO t VALUES (1)`]],
+    ['a transaction that has set a stored pragma', ['BEGIN', 'PRAGMA user_version = 1']],
     [
       'a transaction that rolled back to a savepoint',
       ['BEGIN IMMEDIATE', 'SAVEPOINT a', 'ROLLBACK TRANSACTION TO SAVEPOINT a'],
@@ -168,9 +171,11 @@ describe('a silent client of another member', () => {
     ['a read transaction', ['BEGIN', 'SELECT count(*) FROM t']],
     ['savepoints in a read transaction', ['BEGIN', 'SAVEPOINT a', 'SELECT 1', 'ROLLBACK TO a']],
     ['a committed transaction', ['BEGIN IMMEDIATE', 'COMMIT']],
+    ['a commit with a comment', ['BEGIN IMMEDIATE', '/* job */ COMMIT -- to disk']],
     ['a rolled-back transaction', ['BEGIN', 'INSERT INTO t VALUES (1)', 'rollback']],
   ])('stays connected with %s', async (_, statements) => {
-    for (const sql of statements) await silent.query(sql).catch(() => silent.exec(sql));
+    for (const sql of statements)
+      await (sql.startsWith('SELECT') ? silent.query(sql) : silent.exec(sql));
 
     vi.advanceTimersByTime(10 * SILENT_WRITER_MS);
 

@@ -5,6 +5,9 @@
  * responses that pass through (dqlite-protocol.md, "Requests").
  */
 import type { Duplex } from 'node:stream';
+import { splitStatements } from '../../sql/split-statements.js';
+import { isWord } from '../../sql/sql-tokens.js';
+import { statementEffect } from '../../sql/statement-effect.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
 import {
   BEGIN_FLAG,
@@ -121,27 +124,22 @@ export function disconnectWhenIdle(
   };
 }
 
-/** The state of the transaction after a request has succeeded. */
+/** The state of the transaction after a request has succeeded. `head` may end in the middle of the SQL. */
 function after(transaction: Transaction, head: Buffer): Transaction {
   const type = head.readUInt8(4);
-  const sql = head.toString('latin1', SQL_OFFSET);
-  if (type === REQUEST_TYPE['exec-sql']) {
-    if (/^\s*(?:COMMIT|END|ROLLBACK)\b(?![^]*\bTO\b)/i.test(sql)) return 'none';
-    if (/^\s*BEGIN\b/i.test(sql)) return begun(transaction, sql);
-  }
-  return transaction === 'reading' && writes(type, sql) ? 'writing' : transaction;
-}
-
-/** A group commit begins a new transaction if an error has rolled back its first. The new one is brief too. */
-function begun(previous: Transaction, sql: string): Transaction {
-  if (previous === 'brief' || /\bTRANSACTION brief\b/.test(sql)) return 'brief';
-  return /IMMEDIATE|EXCLUSIVE/i.test(sql) ? 'writing' : 'reading';
-}
-
-/** Clients send reads as queries and writes as execs. The exceptions are RETURNING, savepoints and pragmas. */
-function writes(type: number, sql: string): boolean {
-  if (type === REQUEST_TYPE['query-sql'])
-    return /^\s*(?:INSERT|REPLACE|UPDATE|DELETE)\b/i.test(sql);
-  if (type !== REQUEST_TYPE['exec-sql']) return type === REQUEST_TYPE.exec;
-  return !/^\s*(?:SAVEPOINT|RELEASE|ROLLBACK|PRAGMA)\b/i.test(sql);
+  const afterWrite = transaction === 'reading' ? 'writing' : transaction;
+  if (type === REQUEST_TYPE.exec) return afterWrite;
+  const isQuery = type === REQUEST_TYPE['query-sql'] && transaction === 'reading';
+  if (!isQuery && type !== REQUEST_TYPE['exec-sql']) return transaction;
+  const [sql = ''] = head.toString('latin1', SQL_OFFSET).split('\0', 1);
+  const [statement = { sql, tokens: [] }] = splitStatements(sql);
+  const { kind, action, writes } = statementEffect(statement);
+  // Clients send reads as queries and writes as execs, so the type decides if the SQL does not.
+  if (isQuery) return writes && action !== undefined ? afterWrite : transaction;
+  if (kind === 'commit' || kind === 'rollback') return 'none';
+  // A write may follow a read in the same exec.
+  if (kind !== 'begin') return writes || kind === 'read' ? afterWrite : transaction;
+  // A group commit begins a new transaction if an error has rolled back its first. The new one is brief too.
+  if (transaction === 'brief' || isWord(statement.tokens.at(-1), 'BRIEF')) return 'brief';
+  return writes ? 'writing' : 'reading';
 }

@@ -1,8 +1,8 @@
 /** Builds a database from its records, in the caller's transaction. */
+import { splitStatements, statementHead } from '@microcluster/dqlite/internal';
 import { badRequest } from '../../errors/microcluster-error.js';
 import type { CallOptions, AnyConnection } from '../sql/any-connection.js';
 import { foldName, quoteName } from '../sql/sql-literals.js';
-import { splitStatements } from '../sql/sql-splitter.js';
 import type { StoredValue } from '../sql/table-rows.js';
 import { readAhead } from './read-ahead.js';
 import {
@@ -140,9 +140,9 @@ async function create(
   options: CallOptions,
 ): Promise<void> {
   const { type, name, sql } = object;
-  const statements = splitStatements(sql);
-  const [word, ...rest] = statements[0]?.opening ?? [];
-  const isOne = statements.length === 1 && word === 'CREATE' && rest.includes(type.toUpperCase());
+  const [head, ...others] = splitStatements(sql).map(statementHead);
+  const creates = head?.verb === 'CREATE' && head.action?.split(' ').includes(type.toUpperCase());
+  const isOne = creates === true && others.length === 0;
   if (isOne) await createAsStored(connection, sql, options);
   // `isWanted` saw only the names in the record, so verify that the statement created exactly that object.
   if (!isOne || !(await isPresent(connection, object, options))) {

@@ -1,8 +1,8 @@
+import { splitStatements } from '@microcluster/dqlite/internal';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeChunksWithoutLoss } from '../../protocol/operator-input/decode-text.js';
 import { scriptStatements } from './script-statements.js';
-import { splitStatements } from './sql-splitter.js';
 
 async function split(bytes: Buffer, size: number, maxLength?: number): Promise<[string, number][]> {
   async function* chunks(): AsyncGenerator<Uint8Array> {

@@ -1,8 +1,12 @@
 /** Splits a script of any size into statements, holding only a part of it in memory. */
-import { splitStatements, type StatementText } from '@microcluster/dqlite/internal';
+import {
+  splitStatements,
+  statementEffect,
+  type StatementText,
+} from '@microcluster/dqlite/internal';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { textParts } from './json-parts.js';
-import { describeStatement, rejectHiddenLines } from './sql-splitter.js';
+import { rejectHiddenLines } from './hidden-lines.js';
 
 /** In characters. A statement is held in memory with all of its tokens. */
 const MAX_STATEMENT_LENGTH = 16 * 1024 * 1024;
@@ -60,9 +64,10 @@ export async function* scriptStatements(
 /** Whether a statement of `script` has rows for the operator to read. A pragma that assigns a value has none. */
 export async function printsRows(script: string): Promise<boolean> {
   for await (const statement of scriptStatements(textParts(script))) {
-    const { returnsRows, opening } = describeStatement(statement);
-    const assigns = opening[0] === 'PRAGMA' && statement.tokens.some(({ text }) => text === '=');
-    if (returnsRows && !assigns) return true;
+    const { kind, useQuery, writes, taints } = statementEffect(statement);
+    const assigns =
+      kind === 'pragma' && (taints || writes) && statement.tokens.some(({ text }) => text === '=');
+    if (useQuery && !assigns) return true;
   }
   return false;
 }

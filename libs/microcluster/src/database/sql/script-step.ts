@@ -5,16 +5,24 @@ import {
   keyword,
   nameOf,
   parseSql,
-  statementHead,
+  statementEffect,
+  type StatementEffect,
   type StatementText,
 } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { badRequest } from '../../errors/microcluster-error.js';
-import { describeStatement, type SqlStatement } from './sql-splitter.js';
 
 export type Control = 'begin' | 'commit' | 'rollback';
 
-export interface ScriptStep extends SqlStatement {
+export interface ScriptStep {
+  /** The statement, without the semicolon and without leading and trailing comments. */
+  readonly sql: string;
+  /** Whether the protocol reports it as a query. That includes every pragma, even one without rows (protocol.md, "SQL"). */
+  readonly returnsRows: boolean;
+  /** Whether it is a SELECT or VALUES, which can also be a subquery. */
+  readonly isQuery: boolean;
+  /** Whether it is a BEGIN that spells out DEFERRED. */
+  readonly isDeferred: boolean;
   /** Such as `INSERT`, also after WITH. */
   readonly verb: string;
   /** The words before {@link target}, such as `INSERT OR REPLACE INTO`. Empty if the statement cannot write. */
@@ -29,12 +37,15 @@ export interface ScriptStep extends SqlStatement {
 }
 
 export function stepOf(text: StatementText & { readonly line?: number }): ScriptStep {
-  const statement = describeStatement(text);
-  const { verb, action = '', target } = statementHead(text);
-  const control = controlOf(statement);
+  const effect = statementEffect(text);
+  const { kind, verb, action = '', target } = effect;
+  const control = controlOf(effect);
   const name = control === undefined ? target?.name : nameOf(parseSql(text.sql).at(-1));
   return {
-    ...statement,
+    sql: text.sql,
+    returnsRows: effect.useQuery || kind === 'pragma',
+    isQuery: kind === 'read' && verb !== 'EXPLAIN',
+    isDeferred: kind === 'begin' && text.tokens[1]?.text === 'DEFERRED',
     verb,
     action,
     target: foldName(name ?? ''),
@@ -44,22 +55,15 @@ export function stepOf(text: StatementText & { readonly line?: number }): Script
   };
 }
 
-function controlOf({ opening }: SqlStatement): ScriptStep['control'] {
-  switch (opening[0]) {
-    case 'BEGIN':
-      return 'begin';
-    case 'COMMIT':
-    case 'END':
-      return 'commit';
-    case 'ROLLBACK':
-      return opening[1] === 'TO' || opening[2] === 'TO' ? 'rollback to' : 'rollback';
-    case 'SAVEPOINT':
-      return 'savepoint';
-    case 'RELEASE':
-      return 'release';
-    default:
-      return undefined;
-  }
+const SAVEPOINT_CONTROLS = {
+  open: 'savepoint',
+  release: 'release',
+  rollback: 'rollback to',
+} as const;
+
+function controlOf({ kind, savepoint }: StatementEffect): ScriptStep['control'] {
+  if (savepoint) return SAVEPOINT_CONTROLS[savepoint.action];
+  return kind === 'begin' || kind === 'commit' || kind === 'rollback' ? kind : undefined;
 }
 
 function argumentOf(pragma: string): string | undefined {

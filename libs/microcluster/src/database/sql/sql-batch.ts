@@ -25,7 +25,7 @@ import {
   type Control,
   type ScriptStep,
 } from './script-step.js';
-import { rejectHiddenLines } from './sql-splitter.js';
+import { rejectHiddenLines } from './hidden-lines.js';
 
 /** The options of a batch. */
 export interface SqlBatchOptions {
@@ -184,12 +184,12 @@ class BatchRun {
     await (!inTransaction && classify(step.sql).writes ? this.progress.commit(run, step) : run());
   }
 
-  private async control(control: Control, { opening }: ScriptStep): Promise<void> {
+  private async control(control: Control, { isDeferred }: ScriptStep): Promise<void> {
     if (this.single) {
       // Use a savepoint only if necessary, because SQLite copies every page that changes after it.
       if (this.plan.hasRollback) await this.controlNested(control);
     } else if (control === 'begin') {
-      await this.begin(opening[1] === 'DEFERRED' ? 'deferred' : 'immediate');
+      await this.begin(isDeferred ? 'deferred' : 'immediate');
     } else if (control === 'commit') await this.commit();
     else await this.connection.rollback(this.callOptions);
   }

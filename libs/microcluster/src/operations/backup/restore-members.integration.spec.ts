@@ -2,13 +2,13 @@
 import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { splitStatements } from '@microcluster/dqlite/internal';
 import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
 import { INTERNAL_VERSION } from '../../database/migrations/apply/core-schema.js';
 import { applyMigrations } from '../../database/migrations/apply/migrations.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
-import { splitStatements } from '../../database/sql/sql-splitter.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import { importDatabase } from '../import/import-database.js';
 import { writeTextBackup } from './legacy/text-backup.fixture.js';

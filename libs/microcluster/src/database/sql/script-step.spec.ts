@@ -1,10 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stepsOf } from './sql-batch.js';
-import { splitStatements } from './sql-splitter.js';
 
 function texts(sql: string): string[] {
-  return splitStatements(sql).map((statement) => statement.sql);
+  return stepsOf(sql).map((statement) => statement.sql);
 }
 
 describe('splitting', () => {
@@ -92,6 +91,7 @@ describe('statements that return rows', () => {
     ['with x as (select 1) insert into t select * from x', false],
     ['with x as (values (1)) delete from t where a in x returning a', true],
     ['pragma table_info(t)', true],
+    ['pragma foreign_keys = on', true],
     ['explain insert into t values (1)', true],
     ['insert into t values (1)', false],
     ['insert into t values (1) returning id', true],
@@ -102,7 +102,7 @@ describe('statements that return rows', () => {
     ['create table returning_ (a)', false],
     ['commit', false],
   ])('%s: %s', (sql, expected) => {
-    expect(splitStatements(sql)[0]?.returnsRows).toBe(expected);
+    expect(stepsOf(sql)[0]?.returnsRows).toBe(expected);
   });
 });
 
@@ -125,12 +125,18 @@ describe('SQL written by an operator', () => {
   });
 });
 
+it('recognizes a rollback to a savepoint in a named transaction', () => {
+  expect(stepsOf('ROLLBACK TRANSACTION t TO a')).toMatchObject([
+    { control: 'rollback to', target: 'a' },
+  ]);
+});
+
 it('scans a comment of a million hyphens once', () => {
   expect(stepsOf(`${'-'.repeat(1e6)}\nSELECT 'a\rb'`)).toHaveLength(1);
 });
 
 it('finds the query after a common table expression that is named like a verb', () => {
-  expect(splitStatements('WITH replace AS (SELECT 1 AS a) SELECT a FROM replace')).toMatchObject([
+  expect(stepsOf('WITH replace AS (SELECT 1 AS a) SELECT a FROM replace')).toMatchObject([
     { returnsRows: true, isQuery: true },
   ]);
 });
