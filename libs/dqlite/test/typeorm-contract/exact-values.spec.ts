@@ -120,6 +120,8 @@ const WRITES: [string, unknown, unknown][] = [
     [name, '03/01/2026', /a valid date/],
     [name, new Date('+012026-01-31T12:00:00Z'), /year/],
   ]),
+  ['at', NOON.getTime(), NOON],
+  ['day', NOON.getTime(), /a Date or a string/],
   ['at', '2026-01-31', new Date('2026-01-31T00:00Z')],
   ['day', '2026-01-31T23:00:00.000Z', '2026-01-31'],
   ['day', '2026-1-5', '2026-01-05'],
@@ -364,7 +366,8 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
     it('accepts a bound that is not a time', async () => {
       expect(await where(`:t = '' OR i.${name} >= :t`, { t: '' })).toHaveLength(4);
       expect(await where(`i.${name} >= :t`, { t: '2026-01' })).toHaveLength(4);
-      expect(await find({ [name]: Between('2026-01', '2026-02-31') })).toHaveLength(4);
+      expect(await find({ [name]: Between('', '2026-02-31T00:00Z') })).toHaveLength(4);
+      expect(await where(`i.${name} <= :t`, { t: '2026-02-31' })).toHaveLength(4);
       expect(await where(`i.${name} < :t`, { t: '2025-11-31 23:59:59' })).toEqual([]);
     });
 
@@ -396,11 +399,24 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
     });
   });
 
+  it('rejects text without a zone where it could have two meanings', async () => {
+    const t = '2026-01-31 12:00:00';
+    for (const statement of [
+      () => items.save({ id: 1, at: t }),
+      () => items.insert({ id: 1, stamp: t }),
+      () => items.update(1, { stamp: '2026-01-31' }),
+      () => find({ stamp: t }),
+      () => find({ stamp: LessThan('2026-01-31') }),
+      () => where("i.at < '2026-01-31T12:00'"),
+    ])
+      await expect(statement()).rejects.toThrow('text with a zone');
+  });
+
   it("reads the text of datetime('now') as UTC in a find and in an assignment", async () => {
     const t = '2026-01-31 12:00:00';
-    await items.insert({ id: 1, at: t });
-    expect(await read('at')).toEqual(new Date('2026-01-31T17:00Z'));
-    expect(await items.delete({ at: LessThanOrEqual(t) })).toMatchObject({ affected: 0 });
+    await items.insert({ id: 1, at: NOON });
+    expect(await find({ at: t })).toEqual([1]);
+    await items.update(1, { at: null });
     await items
       .createQueryBuilder()
       .update({ at: () => ':t' })

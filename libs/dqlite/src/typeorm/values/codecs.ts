@@ -3,7 +3,7 @@
  * return.
  */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { toDate } from './column-types.js';
+import { readTime } from './column-types.js';
 import { ApplyValueTransformers, DateUtils } from '../compat/utilities.js';
 import { InvalidValue } from './parameters.js';
 import type { ValueType } from './value-type.js';
@@ -79,7 +79,7 @@ function createCodec(column: ColumnMetadata): Codec | undefined {
   if (type === 'enum') return enumCodec(column);
   switch (mappedType(type)) {
     case 'datetime':
-      return TIMESTAMP;
+      return timestampCodec(column);
     case 'time':
       return TIME;
     case 'blob':
@@ -132,13 +132,15 @@ function decimalCodec({ scale }: ColumnMetadata): Codec {
   };
 }
 
-const TIMESTAMP: Codec = {
-  encode: (value) => (typeof value === 'string' ? DateUtils.mixedDateToDate(value) : value),
-  decode(stored) {
-    const date = toDate(stored);
-    return typeof date === 'string' ? new Date(date) : date;
-  },
-};
+function timestampCodec(column: ColumnMetadata): Codec {
+  return {
+    encode: (value) => (typeof value === 'string' ? DateUtils.mixedDateToDate(value) : value),
+    decode(stored) {
+      const date = readTime(stored, column);
+      return typeof date === 'string' ? new Date(date) : date;
+    },
+  };
+}
 
 const TIME: Codec = {
   encode: (value) => (isValidDate(value) ? DateUtils.mixedDateToTimeString(value) : value),

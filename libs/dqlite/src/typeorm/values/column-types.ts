@@ -67,11 +67,18 @@ const forms = new WeakMap<ColumnMetadata, IntegerForm>();
  */
 export function fromDriver(value: unknown, column: ColumnMetadata): unknown {
   if (value === null || value === undefined) return value;
+  if (column.type === 'datetime' || column.type === Date) return readTime(value, column);
   if (isBigint(column) || typeof value === 'bigint') return toForm(value, formOf(column), column);
   if (column.type === 'date')
     return value instanceof Date ? value.toISOString().slice(0, 10) : value;
-  if (column.type === 'datetime' || column.type === Date) return toDate(value);
   return value;
+}
+
+/** A transformer gets back the number that it has stored, even from a text column. */
+export function readTime(stored: unknown, { transformer }: ColumnMetadata): unknown {
+  if (transformer === undefined) return toDate(stored);
+  if (typeof stored !== 'string') return stored;
+  return /^-?\d+(?:\.\d+)?$/.test(stored) ? Number(stored) : toDate(stored);
 }
 
 /**

@@ -1,12 +1,14 @@
 /** The tables and views of a data source's entities. */
 import type { DataSource, EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { foldName } from '../../sql/sql-names.js';
 import { NOW } from './column-types.js';
 import { columnTypeOf, valueTypeOf } from './codecs.js';
 import { InvalidValue } from './parameters.js';
 import { requireAllowed } from './differences.js';
 import { columnNamed, type Columns, Scope } from './scope.js';
 import { StatementEditor } from './statement-editor.js';
+import { isExact } from './exact/exact-type.js';
 import { familyOf } from './families.js';
 import { parseNodes } from './syntax.js';
 import { rulesOf } from './value-rules.js';
@@ -17,7 +19,7 @@ export function entityScope(dataSource: DataSource): Scope {
   // The root of an inheritance hierarchy has the columns of its children.
   for (const entity of entityMetadatas.filter(({ tableType }) => tableType !== 'entity-child')) {
     let columns: Columns | undefined;
-    const name = entity.tablePath.toLowerCase();
+    const name = foldName(entity.tablePath);
     // Several entities may map the same table.
     const other = scope.tables.get(name);
     scope.tables.set(name, () => (columns ??= [...(other?.() ?? []), ...columnsOf(entity, scope)]));
@@ -31,15 +33,19 @@ function columnsOf(entity: EntityMetadata, scope: Scope): Columns {
     .filter(({ isVirtualProperty }) => !isVirtualProperty)
     .map((column) => {
       const isView = entity.tableType === 'view';
-      const source = columnNamed(selected, column.databaseName.toLowerCase());
-      let defaultSql: string | undefined;
+      const type = columnTypeOf(column);
+      const source = columnNamed(selected, foldName(column.databaseName));
+      let stored: string | undefined;
+      let written: string | undefined;
       return {
         name: column.databaseName,
-        type: columnTypeOf(column) ?? source?.type,
+        // TypeORM only guesses the type of a view's column.
+        type: isView && isExact(type) ? (source?.type ?? type) : (type ?? source?.type),
         isNullable: column.isNullable || isView,
         origin: isView ? source?.origin : column,
         isSqlite: source?.isSqlite,
-        storedDefault: () => (defaultSql ??= storedDefault(column)),
+        storedDefault: () => (stored ??= storedDefault(column)),
+        defaultSql: () => (written ??= entity.dataSource.driver.normalizeDefault(column)),
         missingKey: isAssignedRowid(column, entity)
           ? new InvalidValue(`${entity.tableName}.${column.databaseName}`, 'null')
           : undefined,
@@ -74,7 +80,7 @@ function viewColumns(
   const sql = typeof expression === 'string' ? expression : expression(dataSource).getQuery();
   const scope = new Scope(outer.database, outer);
   // Register an empty list first, because a view that a migration creates may select from itself.
-  scope.tables.set(tablePath.toLowerCase(), () => []);
+  scope.tables.set(foldName(tablePath), () => []);
   const editor = new StatementEditor(sql, 'view');
   const columns = rulesOf(dataSource).createWalker(editor).visit(parseNodes(sql), scope);
   requireAllowed(dataSource, editor.differences);

@@ -1,5 +1,6 @@
 /** Resolves the names in a statement to the entities' columns. */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { foldName } from '../../sql/sql-names.js';
 import type { Nodes, SqlNode } from '../../sql/sql-tree.js';
 import type { InvalidValue } from './parameters.js';
 import type { Dialect } from './value-type.js';
@@ -21,6 +22,8 @@ export interface Column {
   readonly isText?: boolean | undefined;
   /** The SQL that TypeORM inserts if an entity has no value, provided that it yields the stored form. */
   readonly storedDefault?: () => string | undefined;
+  /** The SQL that TypeORM writes into an inserted row that has no value. */
+  readonly defaultSql?: () => string | undefined;
   /** The error for NULL, if SQLite would generate a key although the entity does not ask for one. */
   readonly missingKey?: InvalidValue | undefined;
 }
@@ -29,21 +32,24 @@ export type Columns = readonly Column[];
 
 export const UNKNOWN: Column = { type: undefined, isNullable: true };
 
-/** @param name in lower case */
+/** @param name as `foldName()` returns it */
 export function columnNamed(columns: Columns | undefined, name = ''): Column | undefined {
-  return columns?.find((column) => column.name?.toLowerCase() === name);
+  return columns?.find((it) => it.name?.length === name.length && foldName(it.name) === name);
 }
 
-/** The names that one query or subquery defines, in lower case. */
+/** The names that one query or subquery defines, as `foldName()` returns them. */
 export class Scope {
   /** The tables of a WITH clause, or those of the entities in the outermost scope. */
   readonly tables = new Map<string, () => Columns>();
   /** Keyed by alias. The columns of a table without an entity are undefined. */
   readonly sources = new Map<string, Columns | undefined>();
+  /** The names of the sources, by alias. */
+  readonly tableNames = new Map<string, string>();
   /** The results of the subqueries that were visited. */
   readonly subqueries = new Map<SqlNode, Columns>();
   /** The patterns of LIKE and GLOB, by the first node of the value that they search. */
   readonly patterns = new Map<SqlNode | undefined, Nodes>();
+  clauses: readonly (readonly [name: string, nodes: Nodes])[] = [];
   results: Columns = [];
   /** Whether the query follows UNION, INTERSECT or EXCEPT. */
   isCompound = false;

@@ -12,7 +12,7 @@ type Conversion = (value: unknown) => unknown;
 
 /** The parameters that TypeORM and we create are converted, and an upsert assigns the values of its INSERT. */
 export const CONVERTED =
-  /^(?::(?:orm|ported)_param_\d+|json\(:orm_param_\d+\)|NULL|EXCLUDED\.(?:\w+|["`][^"`]+["`]))$/i;
+  /^(?::(?:orm|ported)_param_\d+|json\(:orm_param_\d+\)|NULL|EXCLUDED\.(?:[\w\u0080-\uFFFF]+|"(?:[^"]|"")+"|`[^`]+`))$/i;
 
 interface Edit {
   readonly end: number;

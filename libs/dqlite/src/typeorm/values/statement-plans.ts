@@ -4,7 +4,6 @@
  */
 import type { DataSource, EntityMetadata } from 'typeorm';
 import { keyword, type Nodes } from '../../sql/sql-tree.js';
-import { statementFilter } from './exact/statement-filter.js';
 import { type Difference, requireAllowed } from './differences.js';
 import { entityScope } from './entity-scope.js';
 import {
@@ -30,12 +29,7 @@ interface Plan {
 /** Changes a statement before the walker does. */
 export type Preparation = (nodes: Nodes, editor: StatementEditor) => void;
 
-const UNCHANGED: Plan = { sql: '', parameters: new Map(), differences: [], results: [] };
-
-interface Planner {
-  readonly schema: Scope;
-  plan(sql: string, prepare?: Preparation): Plan;
-}
+type Planner = (sql: string, prepare?: Preparation) => Plan;
 
 const planners = new WeakMap<readonly EntityMetadata[], Planner>();
 
@@ -49,8 +43,7 @@ export function convertValues(
   dataSource: DataSource,
   prepare?: Preparation,
 ): NamedStatement {
-  const plan = plannerOf(dataSource).plan(statement.sql, prepare);
-  if (plan === UNCHANGED) return statement;
+  const plan = plannerOf(dataSource)(statement.sql, prepare);
   requireAllowed(dataSource, plan.differences);
   const parameters =
     plan.parameters.size === 0 ? statement.parameters : { ...statement.parameters };
@@ -58,14 +51,9 @@ export function convertValues(
   return { sql: plan.sql, parameters, convertRow: plan.convertRow, original: statement };
 }
 
-/** The columns that a query returns, for a data source with `portedFrom`. */
+/** The columns that a query returns. */
 export function resultsOf(sql: string, dataSource: DataSource): Columns {
-  return plannerOf(dataSource).plan(sql).results;
-}
-
-/** The columns of a view, with the types that its query gives them. */
-export function columnsOfView({ dataSource, tablePath }: EntityMetadata): Columns | undefined {
-  return plannerOf(dataSource).schema.table(tablePath.toLowerCase());
+  return plannerOf(dataSource)(sql).results;
 }
 
 function plannerOf(dataSource: DataSource): Planner {
@@ -73,14 +61,8 @@ function plannerOf(dataSource: DataSource): Planner {
   if (planner === undefined) {
     const rules = rulesOf(dataSource);
     const schema = entityScope(dataSource);
-    const needsPlan = rules.convertsRows ? undefined : statementFilter(dataSource.entityMetadatas);
-    const plans = sqlCache((sql) =>
-      needsPlan?.(sql) === false ? UNCHANGED : planOf(sql, schema, rules),
-    );
-    planner = {
-      schema,
-      plan: (sql, prepare) => (prepare ? planOf(sql, schema, rules, prepare) : plans.memo(sql)),
-    };
+    const plans = sqlCache((sql) => planOf(sql, schema, rules));
+    planner = (sql, prepare) => (prepare ? planOf(sql, schema, rules, prepare) : plans.memo(sql));
     planners.set(dataSource.entityMetadatas, planner);
   }
   return planner;

@@ -1,5 +1,6 @@
 /** Resolves the names in a statement, and passes its expressions and assignments to the conversions of a subclass. */
 import { type Group, is, itemsOf, keyword, type Nodes, split } from '../../sql/sql-tree.js';
+import { foldName } from '../../sql/sql-names.js';
 import { commonType } from './expression-types.js';
 import { type Column, columnNamed, type Columns, Scope, UNKNOWN } from './scope.js';
 import { selectedColumns } from './select-list.js';
@@ -58,6 +59,7 @@ export abstract class StatementWalker {
     const scope = new Scope(outer.database, outer);
     scope.isCompound = earlier.length > 0;
     const clauses = clausesOf(query);
+    scope.clauses = clauses;
     for (const [name, nodes] of clauses) {
       if (name === 'WITH') this.addCommonTables(nodes, outer);
       if (name === 'INTO') this.addSources(nodes.slice(0, 3), scope, false);
@@ -105,7 +107,7 @@ export abstract class StatementWalker {
     }
     // Without a list, the rows have a value for every column.
     if (columns.length === 0 && !is(into[start - 1], 'DEFAULT')) return;
-    const omitted = table?.filter(({ name }) => !columnNamed(columns, name?.toLowerCase()));
+    const omitted = table?.filter(({ name = '' }) => !columnNamed(columns, foldName(name)));
     this.addOmitted?.(omitted ?? [], into.slice(start - 1));
   }
 
@@ -174,6 +176,7 @@ export abstract class StatementWalker {
       const columns = table.kind === 'group' ? this.visitSubquery(table, scope) : scope.table(name);
       const next = rest[keyword(rest[0]) === 'AS' ? 1 : 0];
       const alias = (NOT_AN_ALIAS.test(keyword(next)) ? undefined : identifier(next)) ?? name;
+      scope.tableNames.set(alias, name);
       scope.sources.set(
         alias,
         isOptional || at > 0 ? columns?.map((it) => ({ ...it, isNullable: true })) : columns,

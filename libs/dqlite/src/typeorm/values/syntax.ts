@@ -1,8 +1,11 @@
 /** Finds the CASE expressions, the operands and the clauses in a query builder's statement. */
+import { foldName } from '../../sql/sql-names.js';
 import {
   type Group,
+  isName,
   itemsOf,
   keyword,
+  nameOf,
   type Nodes,
   parseSql,
   split,
@@ -31,9 +34,9 @@ function nestCases(nodes: Nodes): Nodes {
   return nested;
 }
 
-/** The identifier in lower case, because SQLite ignores its case. */
+/** The identifier in the form in which SQLite compares it. */
 export function identifier(node: SqlNode | undefined): string | undefined {
-  return node?.kind === 'word' || node?.kind === 'quoted' ? node.text.toLowerCase() : undefined;
+  return isName(node) ? foldName(nameOf(node)) : undefined;
 }
 
 export function isSubquery({ nodes }: Group): boolean {

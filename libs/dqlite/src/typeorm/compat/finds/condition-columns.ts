@@ -3,11 +3,10 @@ import type { EntityMetadata, ObjectLiteral, QueryBuilder } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { RelationMetadata } from 'typeorm/metadata/RelationMetadata.js';
 import { quoteAlways } from '../../../sql/sql-names.js';
-import { exactTypeOf, valueTypeOf } from '../../values/codecs.js';
-import { type ConditionColumn, rulesOf } from '../../values/value-rules.js';
-import { columnsOfView, resultsOf } from '../../values/statement-plans.js';
-import { columnNamed } from '../../values/scope.js';
-import type { ValueType } from '../../values/value-type.js';
+import { columnTypeOf } from '../../values/codecs.js';
+import { isExact } from '../../values/exact/exact-type.js';
+import type { ConditionColumn } from '../../values/value-rules.js';
+import { resultsOf } from '../../values/statement-plans.js';
 
 type Builder = QueryBuilder<ObjectLiteral>;
 
@@ -21,25 +20,23 @@ interface Source {
 
 /**
  * @param path a property, which follows its alias in a SELECT, or the subquery of a virtual column
- * @returns undefined if the path names no column of an entity. With `portedFrom`, it may also name one of a subquery.
+ * @returns undefined if the path names no column of an entity or a subquery
  */
 export function conditionColumn(builder: Builder, path: string): ConditionColumn | undefined {
-  const isPorted = rulesOf(builder.dataSource).dialect !== 'sqlite';
   for (const source of sourcesOf(builder)) {
     const { alias, entity } = source;
     const prefix = builder.expressionMap.aliasNamePrefixingEnabled ? `${alias}.` : '';
     const property = path.startsWith(prefix) ? path.slice(prefix.length) : undefined;
     if (entity === undefined) {
-      if (isPorted && property !== undefined) return selectedColumn(builder, source, property);
+      if (property !== undefined) return selectedColumn(builder, source, property);
       continue;
     }
     const column =
       property === undefined
-        ? entity.columns.find((it) => isPorted && subqueryOf(it, alias) === path)
+        ? entity.columns.find((it) => subqueryOf(it, alias) === path)
         : entity.findColumnWithPropertyPath(property);
     if (column === undefined) continue;
-    const type = valueTypeOf(column);
-    if (!isPorted) return { column, type: exactColumnType(column), isComputed: false };
+    const type = columnTypeOf(column);
     if (entity.tableType !== 'view' && !column.isVirtualProperty) {
       return { column, type, isComputed: false };
     }
@@ -48,17 +45,11 @@ export function conditionColumn(builder: Builder, path: string): ConditionColumn
     const selected = selectedColumn(builder, source, sql);
     return {
       column: selected?.column ?? column,
-      type: type ?? selected?.type,
+      type: isExact(type) ? (selected?.type ?? type) : (type ?? selected?.type),
       isComputed: selected?.column === undefined,
     };
   }
   return undefined;
-}
-
-function exactColumnType(column: ColumnMetadata): ValueType | undefined {
-  const { entityMetadata: entity, databaseName } = column;
-  if (entity.tableType !== 'view') return exactTypeOf(column);
-  return columnNamed(columnsOfView(entity), databaseName.toLowerCase())?.type;
 }
 
 function sourcesOf(builder: Builder): Source[] {

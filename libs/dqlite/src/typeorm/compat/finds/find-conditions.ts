@@ -52,7 +52,7 @@ export function storedCondition(
     return Raw(() => `(CASE WHEN ${path} IS NOT NULL THEN ${sql} END)`);
   }
   // For a virtual column, nestjs-paginate passes a name without an alias, and then replaces the condition's operands.
-  if (builder.expressionMap.aliasNamePrefixingEnabled && /^\w+$/.test(path)) return condition;
+  if (builder.expressionMap.aliasNamePrefixingEnabled && !/[.(]/.test(path)) return condition;
   return rules.convertOperator(condition, { dataSource, path, found, bind });
 }
 

@@ -1,5 +1,4 @@
 /** Converts the values that a statement compares with a column. */
-import { quoteAlways } from '../../../sql/sql-names.js';
 import { unquoteString } from '../../../sql/sql-tokens.js';
 import { itemsOf, type Nodes } from '../../../sql/sql-tree.js';
 import { InvalidValue } from '../parameters.js';
@@ -8,10 +7,13 @@ import type { Scope } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
 import { familyOf } from '../families.js';
 import { branchesOf, type Comparison, isList } from '../syntax.js';
-import { type ExactType, hasWideBounds, isExact } from './exact-type.js';
+import { type ExactType, isExact } from './exact-type.js';
+import { probedBounds } from './range-probes.js';
 
 /** The conversion that a statement needs of a value. */
 type Use = 'encode' | 'operand' | 'lowest' | 'highest' | 'forms' | 'anyForm';
+
+type Conversion = (value: unknown) => unknown;
 
 const RANGE = /^(?:[<>]=?|BETWEEN)$/;
 
@@ -32,13 +34,13 @@ export class Comparisons {
       if (!type || (!isRow && this.convertDirectly(operator, values, type))) continue;
       if (type.normalizedSql && !isNegated && RANGE.test(operator))
         ranges ??= this.indexRanges(operator, positions.slice(0, position), values, type, scope);
-      for (const value of values) this.normalize(value, type);
+      this.normalize(values, type);
     }
     if (ranges?.length) this.editor.wrap(operands.flat(), ` (${ranges.join(' AND ')} AND `, ') ');
   }
 
   /** @returns false unless the value is a parameter or a string that needs the conversion */
-  convertValue(value: Nodes, type: ExactType, use: Use): boolean {
+  convertValue(value: Nodes, type: ExactType, use: Use | Conversion): boolean {
     const isLiteral = this.editor.textOf(value).startsWith("'");
     return (
       this.isConstant(value, type) &&
@@ -51,12 +53,13 @@ export class Comparisons {
     const branches = values.flatMap(branchesOf);
     const types = branches.map((it) => resolve(it, scope).type).filter(isExact);
     const [type] = types;
+    // SQLite compares any value with an integer correctly.
+    if (type?.declaration.type === 'integer') return undefined;
     if (!type || types.some((it) => it.declaration.type !== type.declaration.type))
       return undefined;
     // `exactOperator()` has converted the other operands of find options.
     const isConverted = (it: Nodes): boolean =>
-      this.editor.textOf(it).startsWith(':orm_param_') &&
-      !(hasWideBounds(type) && RANGE.test(operator));
+      this.editor.textOf(it).startsWith(':orm_param_') && !(type.tighten && RANGE.test(operator));
     return branches.some((it) => this.isConstant(it, type) && !isConverted(it)) ? type : undefined;
   }
 
@@ -65,7 +68,7 @@ export class Comparisons {
     const text = this.editor.textOf(value);
     if (!text.startsWith("'")) return /^:(?!(?:\.\.\.)?orm_(?!param_))/.test(text);
     // SQL uses other text as a placeholder.
-    const operand = conversionOf(type, 'operand', true)(unquoteString(text));
+    const operand = type.operand(unquoteString(text), false);
     return familyOf(type) === 'number' || !(operand instanceof InvalidValue);
   }
 
@@ -86,7 +89,7 @@ export class Comparisons {
       });
       return true;
     }
-    if (!RANGE.test(operator) || hasWideBounds(type)) return false;
+    if (!RANGE.test(operator) || type.tighten) return false;
     if (
       operator === 'BETWEEN' &&
       branchesOf(values[0] ?? []).some((it) => this.isConstant(it, type))
@@ -98,11 +101,23 @@ export class Comparisons {
     return true;
   }
 
-  private normalize(value: Nodes, type: ExactType): void {
-    if (this.convertValue(value, type, 'operand')) return;
-    for (const it of branchesOf(value)) this.convertValue(it, type, 'operand');
-    const sql = type.normalizedSql?.(`(${this.editor.editedTextOf(value)})`);
-    if (sql && value.length > 0) this.editor.replace(value, ` ${sql} `);
+  private normalize(values: readonly Nodes[], type: ExactType): void {
+    const { editor } = this;
+    const { isOpaqueSql } = type;
+    const given = values.map((value) => {
+      if (isOpaqueSql) for (const it of branchesOf(value)) this.convertValue(it, type, unlessDate);
+      return `(${editor.editedTextOf(value)})`;
+    });
+    const areOpaque = isOpaqueSql && given.map(isOpaqueSql).join(' AND ');
+    for (const [at, value] of values.entries()) {
+      if (value.length === 0) continue;
+      if (!this.convertValue(value, type, 'operand')) {
+        for (const it of branchesOf(value)) this.convertValue(it, type, 'operand');
+        const sql = type.normalizedSql?.(`(${editor.editedTextOf(value)})`);
+        if (sql) editor.replace(value, ` ${sql} `);
+      }
+      if (areOpaque) editor.wrap(value, ` CASE WHEN ${areOpaque} THEN ${given[at]} ELSE `, ' END ');
+    }
   }
 
   /**
@@ -125,32 +140,23 @@ export class Comparisons {
       const [columnAt, boundIndex] = isFirstConstant ? [index + 1, 0] : [0, index + 1];
       const [column = [], bound = []] = [values[columnAt], values[boundIndex]];
       const isLower = operator === 'BETWEEN' ? index === 0 : operator.startsWith('>');
-      const use = isLower === isFirstConstant ? 'highest' : 'lowest';
+      const isUpper = isLower === isFirstConstant;
       // A constant within the expression is not yet converted.
       if (branchesOf(column).some((it) => this.isConstant(it, type))) return [];
-      if (!this.convertValue(bound, type, use)) return [];
-      const given = editor.editedTextOf(bound);
-      const limit =
-        use === 'highest' && hasWideBounds(type) ? narrowed(given, column, scope) : given;
-      const sign = use === 'highest' ? '<=' : '>=';
-      return [`${row(columnAt, editor.editedTextOf(column))} ${sign} ${row(boundIndex, limit)}`];
+      if (!this.isConstant(bound, type)) return [];
+      const sqlOf = (use: Use | Conversion): string => {
+        this.convertValue(bound, type, use);
+        return editor.editedTextOf(bound);
+      };
+      const wide = sqlOf(isUpper ? 'highest' : 'lowest');
+      const part = (name: 'tight' | 'edge'): string => sqlOf(tightening(type, isUpper, name));
+      const bounds = type.tighten && { isUpper, wide, tight: part('tight'), edge: part('edge') };
+      const pairs = before.map((it) => [it[columnAt] ?? [], it[boundIndex] ?? []]);
+      const limits = bounds ? probedBounds(bounds, column, pairs, scope, editor) : [wide];
+      const left = row(columnAt, editor.editedTextOf(column));
+      return limits.map((it) => `${left} ${isUpper ? '<=' : '>='} ${row(boundIndex, it)}`);
     });
   }
-}
-
-/**
- * The upper bound of a time is ISO text, so a descending scan would start at the end of the day. If an index can show that
- * the day has no such text, the bound becomes the stored form.
- */
-function narrowed(bound: string, column: Nodes, scope: Scope): string {
-  const { origin } = resolve(column, scope);
-  if (origin === undefined) return bound;
-  const { primaryColumns, uniques, indices, tableName } = origin.entityMetadata;
-  const keys = [...uniques, ...indices.filter(({ where }) => !where)].map((it) => it.columns);
-  if (![primaryColumns, ...keys].some(([first]) => first === origin)) return bound;
-  const name = quoteAlways(origin.databaseName);
-  const iso = `SELECT 1 FROM ${quoteAlways(tableName)} WHERE ${name} BETWEEN substr(${bound}, 1, 11) AND ${bound}`;
-  return `CASE WHEN EXISTS (${iso}) THEN ${bound} ELSE replace(${bound}, 'T', ' ') END`;
 }
 
 /** @param at the position of the operand. The column is at the other side. */
@@ -159,13 +165,24 @@ function boundAt(operator: string, at: number): Use {
   return (operator === '<' || operator === '>=') === at > 0 ? 'lowest' : 'highest';
 }
 
+/** A `Date` never has a transformer's form. */
+function unlessDate(value: unknown): unknown {
+  return value instanceof Date ? null : value;
+}
+
+function tightening(type: ExactType, isUpper: boolean, part: 'tight' | 'edge'): Conversion {
+  return (value) => type.tighten?.(value, isUpper)[part];
+}
+
 /** A separate function, so that a cached plan does not keep the statement's nodes alive. */
-function conversionOf(type: ExactType, use: Use, isLiteral: boolean): (value: unknown) => unknown {
-  return (given) => {
-    const value = (isLiteral && type.literal?.(String(given))) || given;
+function conversionOf(type: ExactType, use: Use | Conversion, isLiteral: boolean): Conversion {
+  return (value) => {
+    const invalid = isLiteral && type.checkLiteral?.(String(value));
+    if (invalid) return invalid;
+    if (typeof use === 'function') return use(value);
     if (use !== 'anyForm') return type[use]?.(value, false);
     // Keep a string that already is one of the forms, because it may come from the column.
-    const isForm = typeof given === 'string' && !given.includes('T');
-    return isForm && type.forms?.(value).includes(given) ? given : type.operand(value, false);
+    const isForm = typeof value === 'string' && !value.includes('T');
+    return isForm && type.forms?.(value).includes(value) ? value : type.operand(value, false);
   };
 }

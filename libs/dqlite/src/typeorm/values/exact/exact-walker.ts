@@ -26,6 +26,8 @@ export class ExactWalker extends StatementWalker {
   ): void {
     const type = column?.type;
     if (!isExact(type) || column?.origin?.isVersion) return;
+    // TypeORM repeats a default in each inserted row, and the database would store it unchecked too.
+    if (previous === 'NULL' && this.editor.textOf(value) === column?.defaultSql?.()) return;
     const computed = branchesOf(value).filter((it) => !this.convertStored(it, type));
     if (computed.length === 0 || type.encodeSql === undefined) return;
     const terms = split(value, /^[+-]$/);

@@ -2,7 +2,7 @@
 import type { NamedStatement } from '../value-rules.js';
 
 const INCREMENT =
-  /^(UPDATE "[^"]+" SET ("[^"]+") = \2 [+-] )( ?-?\d[\d.]*(?:e[+-]?\d+)?)(?=, "| WHERE )/;
+  /^(UPDATE "(?:[^"]|"")+" SET ("(?:[^"]|"")+") = \2 [+-] )( ?-?\d[\d.]*(?:e[+-]?\d+)?)(?=, "| WHERE )/;
 
 /** Marks a string with a space, which neither TypeORM nor SQLite notices. */
 export function markAmount(amount: number | string): number | string {

@@ -1,19 +1,24 @@
 /** Converts the operands of a find operator. */
 import { FindOperator, In, Raw } from 'typeorm';
-import { InvalidValue } from '../parameters.js';
-import { type ExactType, hasWideBounds, isExact } from './exact-type.js';
+import { type ExactType, isExact } from './exact-type.js';
 import { codecOf, encodeOperand } from '../codecs.js';
 import type { Subject } from '../value-rules.js';
 
-/** The operators whose operands are values of the column. */
-const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;
+const SIGNS: Readonly<Record<string, string>> = {
+  lessThan: '<',
+  lessThanOrEqual: '<=',
+  moreThan: '>',
+  moreThanOrEqual: '>=',
+  between: 'BETWEEN',
+};
 
 export function convertOperator(
   operator: FindOperator<unknown>,
   { path, found, bind }: Subject,
 ): FindOperator<unknown> {
   const { type, value, useParameter, multipleParameters } = operator;
-  if (!COMPARISON.test(type)) return operator;
+  // Only these operators have values of the column as their operands.
+  if (!SIGNS[type] && !/^(?:equal|not|in)$/.test(type)) return operator;
   if (isExact(found?.type)) return exactOperator(operator, found.type, path, bind);
   const column = found?.column;
   if (column === undefined || codecOf(column) === undefined) return operator;
@@ -33,17 +38,23 @@ function exactOperator(
   const { type, value, useParameter, multipleParameters } = operator;
   if (multipleParameters && !Array.isArray(value)) return operator;
   const given: unknown[] = multipleParameters && Array.isArray(value) ? value : [value];
+  const sign = SIGNS[type];
+  // `ExactWalker` cannot know the declared type of a virtual column's subquery.
+  const isVirtualTime = path.startsWith('(') && column.declaration.type === 'datetime';
+  if (sign && isVirtualTime && given.every((it) => it instanceof Date || typeof it === 'string')) {
+    const bounds = given.map((it) => bind(column.checkOption?.(it) ?? column.operand(it, false)));
+    const normalized = `(SELECT ${column.normalizedSql?.('computed')} FROM (SELECT ${path} AS computed))`;
+    return Raw(() => `${normalized} ${sign} ${bounds.join(' AND ')}`);
+  }
   const operands = given.flatMap((it, at) => {
     if (it === null || it === undefined) return [it];
-    const prepared = column.preparesOperands ? column.prepare?.(it) : it;
-    const operand = prepared instanceof InvalidValue ? it : prepared;
-    if (/^(?:equal|not|in)$/.test(type))
-      return column.forms?.(operand) ?? [withType(column.operand(operand, false), it)];
+    const invalid = column.checkOption?.(it);
+    if (invalid) return [invalid];
+    if (!sign) return column.forms?.(it) ?? [withType(column.operand(it, false), it)];
     // `ExactWalker` rewrites the comparison, once for each statement.
-    if (hasWideBounds(column)) return [operand];
-    const isLowest =
-      type === 'between' ? at === 0 : type === 'lessThan' || type === 'moreThanOrEqual';
-    return [withType(isLowest ? column.lowest(operand) : column.highest(operand), it)];
+    if (column.tighten) return [it];
+    const isLowest = sign === 'BETWEEN' ? at === 0 : sign === '<' || sign === '>=';
+    return [withType(isLowest ? column.lowest(it) : column.highest(it), it)];
   });
   if (operands.length === given.length) {
     if (operands.every((it, at) => it === given[at])) return operator;

@@ -4,7 +4,8 @@ import { quoteAlways } from '../../../sql/sql-names.js';
 import { toDate } from '../column-types.js';
 import { DateUtils } from '../../compat/utilities.js';
 import { formatUtc, InvalidValue, KeyValue } from '../parameters.js';
-import { dateType, timestampType } from '../times.js';
+import { mappedType } from '../mapped-types.js';
+import { dateType, isUtc, timestampType } from '../times.js';
 import { type Declaration, needs, valueType } from '../value-type.js';
 import type { ExactType } from './exact-type.js';
 
@@ -13,6 +14,8 @@ const DAY = /^\d{4}-\d\d-\d\d$/;
 const VALID_DAY = /^\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])$/;
 /** The forms of SQLite's date functions, which are in UTC. */
 const SQL_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d(?::\d\d(?:\.\d+)?)?$/;
+/** A year, a month or a day. */
+const PERIOD = /^\d{4}(?:-\d\d){0,2}$/;
 /** Shorter numbers may be a year or a day, such as 20260131. */
 const UNIX_TIME = /^(?:0|\d{9,13})$/;
 /** Text that is not a date, but has a clear position among the dates, such as '', '2026-01' or '2026-02-31'. */
@@ -26,24 +29,37 @@ const WRITTEN_DAY = new RegExp(
 
 const INVALID_DATE = new InvalidValue('it is an invalid date', 'time');
 
-/** @param isMapped whether the type is one of PostgreSQL or MySQL, such as `timestamp` */
-export function exactTimestamp(declaration: Declaration, isMapped = false): ExactType {
+export function exactTimestamp(declaration: Declaration, column?: ColumnMetadata): ExactType {
   const parser = timestampType({ ...declaration, database: 'postgres', type: 'timestamptz' });
-  /** As in TypeORM, a time without a zone is local, and the day of a `datetime` starts in UTC. */
+  // A type of PostgreSQL or MySQL, such as `timestamp`.
+  const isMapped = mappedType(column?.type) !== undefined;
+  // Only a transformer knows the unit of its numbers.
+  const isOpaque = (value: unknown): boolean => hasTransformer(column) && isNumber(value);
+  const needsZone = needs(
+    declaration,
+    'a Date, or text with a zone such as 2026-01-31T12:00:00+01:00, because this text could be local time or UTC',
+    'time',
+  );
+  /** TypeORM reads these forms as local time, but raw results and SQLite's functions have them in UTC. */
+  const checkZone = (value: unknown): InvalidValue | undefined => {
+    if (typeof value !== 'string') return undefined;
+    const isAmbiguous = SQL_TIME.test(value) || (isMapped && PERIOD.test(value));
+    return isAmbiguous && !isUtc() ? needsZone : undefined;
+  };
+  /** As in TypeORM, a time without a zone is local, and a day starts in UTC. */
   const parse = (value: unknown): unknown => {
     if (typeof value !== 'string') return value;
     const date = new Date(value);
     if (date.toJSON() === value) return date;
     const text = value.replace(/^\d{4}-\d\d$/, '$&-01');
-    const parsed = toDate(parser.encode(!isMapped && DAY.test(text) ? `${text} 00:00Z` : text));
+    const parsed = toDate(parser.encode(DAY.test(text) ? `${text} 00:00Z` : text));
     return parsed instanceof Date || !hasValidDay(value) ? parsed : date;
   };
   /** Applications and TypeORM use raw results as the parameters of further queries. */
   const instantOf = (value: unknown): unknown => {
-    if (typeof value !== 'string') return typeof value === 'number' ? toDate(value) : value;
+    if (typeof value !== 'string') return isNumber(value) ? toDate(Number(value)) : value;
     if (UNIX_TIME.test(value)) return toDate(value);
-    if (/^\d{4}(?:-\d\d){0,2}$/.test(value))
-      return parse(`${`${value}-01-01`.slice(0, 10)} 00:00Z`);
+    if (PERIOD.test(value)) return parse(`${value}-01-01`.slice(0, 10));
     // The parser would round to microseconds.
     const text = value.replace(/(:\d\d\.\d{3})\d+/, '$1');
     return parse(SQL_TIME.test(text) ? `${text}Z` : text);
@@ -51,15 +67,30 @@ export function exactTimestamp(declaration: Declaration, isMapped = false): Exac
   const operand = (value: unknown): unknown => {
     const date = instantOf(value);
     if (!(date instanceof Date)) return boundOf(value) ?? date;
-    if (Number.isNaN(date.getTime())) return INVALID_DATE;
+    if (Number.isNaN(date.getTime())) return isOpaque(value) ? value : INVALID_DATE;
     const digits = typeof value === 'string' && /:\d\d\.\d{3}(\d{1,6})/.exec(value)?.[1];
     const rest = digits && Number(digits) ? `${digits.padEnd(6, '0')}Z` : '';
     return beyondYears(date.getUTCFullYear()) ?? formatUtc(date) + rest;
   };
+  // SQL may have stored times in the zone of the operand, or as Unix times.
+  const lowest = (value: unknown): unknown => {
+    const time = operand(value);
+    if (typeof time !== 'string') return time;
+    if (isNumber(value)) return value;
+    if (typeof value === 'string' && UNIX_TIME.test(value)) return Number(value);
+    const day = dayOfOtherZone(value, time);
+    return day && day <= time ? day : time.slice(0, 23).replace(/(?<=.{9})[ :.0]+$/, '');
+  };
+  const highest = (value: unknown): unknown => {
+    const time = operand(value);
+    if (typeof time !== 'string') return time;
+    const day = dayOfOtherZone(value, time);
+    return `${day && day >= time.slice(0, 10) ? day : time.slice(0, 19).replace(' ', 'T')}~`;
+  };
   const type = valueType(declaration, {
-    prepare: parse,
+    prepare: (value) => checkZone(value) ?? parse(value),
     encode(value) {
-      const date = typeof value === 'number' ? value : instantOf(value);
+      const date = isOpaque(value) ? value : instantOf(value);
       if (!(date instanceof Date)) return date;
       return invalidYear(date.getUTCFullYear(), declaration) ?? formatUtc(date);
     },
@@ -67,19 +98,15 @@ export function exactTimestamp(declaration: Declaration, isMapped = false): Exac
   });
   return {
     ...type,
-    // SQL may have stored times in the zone of the operand, or as Unix times.
-    lowest(value) {
-      const time = operand(value);
-      if (typeof time !== 'string') return time;
-      if (typeof value !== 'object' && UNIX_TIME.test(String(value))) return Number(value);
-      const day = dayOfOtherZone(value, time);
-      return day && day <= time ? day : time.slice(0, 23).replace(/(?<=.{9})[ :.0]+$/, '');
-    },
-    highest(value) {
-      const time = operand(value);
-      if (typeof time !== 'string') return time;
-      const day = dayOfOtherZone(value, time);
-      return `${day && day >= time.slice(0, 10) ? day : time.slice(0, 19).replace(' ', 'T')}~`;
+    lowest,
+    highest,
+    // Numbers sort before all text, and ISO text after the other times of its day.
+    tighten(value, isUpper) {
+      const wide = isUpper ? highest(value) : lowest(value);
+      if (typeof wide !== 'string') return { tight: wide, edge: wide };
+      if (!isUpper) return { tight: wide.replace(' ', 'T'), edge: `${wide.slice(0, 10)} ~` };
+      if (isOpaque(value)) return { tight: value, edge: '' };
+      return { tight: wide.replace('T', ' '), edge: wide.slice(0, 11) };
     },
     forms(value) {
       const time = operand(value);
@@ -89,14 +116,25 @@ export function exactTimestamp(declaration: Declaration, isMapped = false): Exac
       if (time.endsWith(' 00:00:00.000')) forms.push(time.slice(0, 10));
       // SQL may have stored the same value.
       const isStorable =
-        !(value instanceof Date) && Number(toDate(value)) === Number(instantOf(value));
+        isNumber(value) ||
+        (typeof value === 'string' && Number(toDate(value)) === Number(instantOf(value)));
       return isStorable && !forms.includes(value) ? [...forms, value] : forms;
     },
     normalizedSql: normalizedTimeSql,
-    // SQLite's functions read a time without a zone as UTC.
-    literal: (text) => text.replace(/T[\d:.]+$/, '$&Z'),
-    preparesOperands: isMapped,
+    ...(hasTransformer(column) && { isOpaqueSql: (value) => `${value} < ''` }),
+    // SQLite's functions read such text as UTC.
+    checkLiteral: (text) => (/T[\d:.]+$/.test(text) && !isUtc() ? needsZone : undefined),
+    // PostgreSQL and MySQL read the operand as they read the value of an entity.
+    ...(isMapped && { checkOption: checkZone }),
   };
+}
+
+function isNumber(value: unknown): value is number | bigint {
+  return typeof value === 'number' || typeof value === 'bigint';
+}
+
+function hasTransformer(column: ColumnMetadata | undefined): boolean {
+  return (column?.transformer ?? column?.referencedColumn?.transformer) !== undefined;
 }
 
 /** Reads a stored time as `toDate()` does. Any digits beyond the milliseconds are followed by a Z. */
@@ -129,8 +167,8 @@ function boundOf(value: unknown): string | undefined {
 }
 
 /**
- * As on PostgreSQL, the value is the day that a string names, or on which a `Date` falls. TypeORM's own driver stores a
- * string with its time.
+ * As on PostgreSQL, the value is the day that a string names, or on which a `Date` falls. TypeORM's own driver stores any
+ * other value as it is, which only a transformer may rely on.
  */
 export function exactDate(
   declaration: Declaration,
@@ -146,23 +184,28 @@ export function exactDate(
       invalidYear(yearOf(value), declaration) ?? DateUtils.mixedDateToDateString(value, { utc })
     );
   };
+  const isOpaque = hasTransformer(column);
   const encode = (value: unknown): unknown => {
+    if (isNumber(value) && !isOpaque) return needs(declaration, 'a Date or a string', 'time');
     const day = dayOf(value);
-    if (typeof value !== 'string' || typeof day !== 'string' || day === value) return day;
+    if (typeof value !== 'string' || day === value) return day;
+    const [stored, former] = isOpaque ? [value, day] : [day, value];
     const lookup = column && keyLookupSql(column);
-    return lookup ? new KeyValue(lookup, value, day) : day;
+    const isKey = lookup && typeof stored === 'string' && typeof former === 'string';
+    return isKey ? new KeyValue(lookup, former, stored) : stored;
   };
   const operand = (value: unknown): unknown => {
     const day = (value instanceof Date && beyondYears(yearOf(value))) || dayOf(value);
     return day instanceof InvalidValue ? (boundOf(value) ?? day) : day;
   };
-  return {
+  const highest = (value: unknown): unknown => {
+    const day = operand(value);
+    return typeof day === 'string' && DAY.test(day) ? `${day}~` : day;
+  };
+  const type: ExactType = {
     ...valueType(declaration, { encode, operand }),
     lowest: operand,
-    highest(value) {
-      const day = operand(value);
-      return typeof day === 'string' && DAY.test(day) ? `${day}~` : day;
-    },
+    highest,
     forms(value) {
       const day = operand(value);
       if (typeof value !== 'string' || day === value) return [day];
@@ -171,6 +214,31 @@ export function exactDate(
     },
     normalizedSql: (day) =>
       `CASE WHEN ${day} GLOB '????-??-???*' THEN substr(${day}, 1, 10) ELSE ${day} END`,
+  };
+  return isOpaque ? withOpaqueText(type) : type;
+}
+
+/** Compares a transformer's text as it is. A row that holds only a day is still compared with the day that the text names. */
+function withOpaqueText(days: ExactType): ExactType {
+  const operand = (value: unknown): unknown => {
+    const day = days.operand(value, false);
+    return day instanceof InvalidValue && typeof value === 'string' ? value : day;
+  };
+  const isText = (value: unknown): value is string => typeof value === 'string' && !DAY.test(value);
+  const sorted = (text: string): string[] => [text, String(operand(text))].toSorted();
+  const lowest = (value: unknown): unknown => (isText(value) ? sorted(value)[0] : operand(value));
+  const highest = (value: unknown): unknown =>
+    isText(value) ? sorted(value)[1] : days.highest(value);
+  return {
+    ...days,
+    operand,
+    lowest,
+    highest,
+    tighten(value, isUpper) {
+      const wide = isUpper ? highest(value) : lowest(value);
+      return { tight: isText(value) ? value : wide, edge: wide };
+    },
+    isOpaqueSql: (value) => `${value} NOT GLOB '????-??-??'`,
   };
 }
 

@@ -3,6 +3,7 @@
  * either as a migration wrote it, or as `correctEntity()` corrected it. Its indexes and rows depend on that form, so the
  * statement must use the same one.
  */
+import { foldName } from '../../../sql/sql-names.js';
 import { unquoteString } from '../../../sql/sql-tokens.js';
 import {
   contentsOf,
@@ -63,7 +64,7 @@ export function findStoredCalls(
   const names = new Set(all.map(identifier));
   const related = definitions.flatMap(([text, json]) => {
     const definition = parsed.memo(String(text));
-    const tables: string[] = JSON.parse(String(json).toLowerCase());
+    const tables: string[] = JSON.parse(foldName(String(json)));
     return tables.some((it) => names.has(it) && definition.names.has(it)) ? [definition] : [];
   });
   if (related.length === 0) return found;
