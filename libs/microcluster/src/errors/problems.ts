@@ -395,6 +395,10 @@ export const PROBLEMS = {
     description: 'The clocks of two members differ',
     hint: 'on both machines, run: timedatectl set-ntp true',
   },
+  TIME_ZONES_DIFFER: {
+    description: 'The daemons of two members run in different time zones',
+    hint: "give all daemons the same zone, with timedatectl set-timezone or the service's variable TZ, and restart those that you change",
+  },
   CONTROL_SOCKET_UNREACHABLE: {
     description: 'The daemon is running but does not respond on its control socket',
     hint: "restart the daemon's service, and use an account that may open the control socket",

@@ -36,6 +36,7 @@ import { checkVirtualAddress } from './check-virtual-address.js';
 import type { Facts } from './facts.js';
 import type { Finding, Severity } from './finding.js';
 import { mergeIntoOfflineMembers } from './offline-members.js';
+import { checkTimeZones } from './time-zones.js';
 
 /** In the order in which an operator should act: causes before their consequences, safe repairs before removals. */
 const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
@@ -62,6 +63,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkOnlineUpgrade,
   checkEntities,
   checkSettings,
+  checkTimeZones,
   checkInitialized,
   checkFormation,
   checkOpenDatabases,

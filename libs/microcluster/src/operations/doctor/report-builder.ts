@@ -41,6 +41,7 @@ import type { FailedCheck, MemberReport, ReportedFinding } from './report.js';
 import { describeBrowserProblems, describeCertificate } from './reported-certificate.js';
 import { SingleFlight } from '../../async/single-flight.js';
 import type { UpgradeReport } from '../../protocol/upgrade-report.js';
+import { localTimeZone } from './time-zones.js';
 
 /** The timeout of each database query for the report. */
 export const DATABASE_TIMEOUT_MS = 3_000;
@@ -184,6 +185,7 @@ export class ReportBuilder {
       ...(virtualAddress !== undefined && { virtual_address: virtualAddress }),
       version: this.deps.args.version,
       time: currentDate(),
+      time_zone: localTimeZone(currentDate().getUTCFullYear()),
       database_open: status.open,
       database_status: status.text,
       engine: this.deps.runtime.isOpen ? this.deps.runtime.opened.name : '',

@@ -126,6 +126,8 @@ export const memberReportSchema = goObject({
   version: textSchema,
   /** The member's clock when it built the report. */
   time: timeSchema,
+  /** The daemon's time zone, with its UTC offsets during `year`. Members of 0.7 omit it. */
+  time_zone: z.object({ name: z.string(), year: z.number(), offsets: z.string() }).optional(),
   /** Whether the database is open, with the status text of protocol.md, "Database states". */
   database_open: flagSchema,
   database_status: textSchema,

@@ -64,6 +64,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'lagging',
   'write_load',
   'connections_held_by',
+  'time_zone',
 ];
 
 const WITHHELD_ERROR = 'The error is withheld, because it may contain application data';
