@@ -1,6 +1,6 @@
 /** The part of the query runner that rebuilds tables. `table-rebuild.ts` decides what a rebuild keeps. */
-import type { Table } from 'typeorm';
-import { quoteAlways } from '../../sql/sql-names.js';
+import type { Table, TableForeignKey } from 'typeorm';
+import { foldName, quoteAlways } from '../../sql/sql-names.js';
 import type { BuiltQuery } from '../writes/read-back.js';
 import { SchemaQueryRunner } from './schema-query-runner.js';
 import {
@@ -39,6 +39,22 @@ export abstract class RebuildingQueryRunner extends SchemaQueryRunner {
     ...queries: Parameters<SchemaQueryRunner['executeQueries']>
   ): Promise<void> {
     return this.asOwnChange(() => super.executeQueries(...queries));
+  }
+
+  /** `synchronize()` passes a copy of the table that has only the keys to drop. The others must stay. */
+  override async dropForeignKeys(
+    table: Table | string,
+    keys: TableForeignKey[],
+    ifExists?: boolean,
+  ): Promise<void> {
+    if (typeof table === 'string' || this.sqlMemoryMode)
+      return super.dropForeignKeys(table, keys, ifExists);
+    const complete = table.clone();
+    const given = new Set(table.foreignKeys.map(identityOf));
+    const [stored] = await this.loadTables([table.name]);
+    for (const key of stored?.foreignKeys ?? [])
+      if (!given.has(identityOf(key))) complete.addForeignKey(key);
+    return super.dropForeignKeys(complete, keys, ifExists);
   }
 
   /** @throws DqliteError `STATEMENT_REFUSED` if the rebuild would lose rows or a part of the schema */
@@ -88,6 +104,7 @@ export abstract class RebuildingQueryRunner extends SchemaQueryRunner {
     const renamed = renames.length === 0 ? stored : await read();
     // The foreign keys of other tables must keep the name, in case the column is added again.
     for (const [from, to] of renames) if (isDropped(to)) await rename(to, from);
+    renameReferences([...this.loadedTables, after], before.name, renames);
     const modelSql = {
       table: this.createTableSql(before.clone(), true).query,
       indexes: before.indices.map((index) => this.createIndexSql(before, index).query),
@@ -126,6 +143,23 @@ export abstract class RebuildingQueryRunner extends SchemaQueryRunner {
     throw rebuildRefusal(
       table,
       `a foreign key would delete or change the rows of ${child.name}. Rebuild it in a migration, or call beforeMigration() before the transaction begins`,
+    );
+  }
+}
+
+function identityOf({ columnNames, referencedTableName }: TableForeignKey): string {
+  return foldName([...columnNames, referencedTableName].join());
+}
+
+/** SQLite renames a column in the foreign keys that refer to it. A rebuild from TypeORM's models must not undo that. */
+function renameReferences(tables: Table[], parent: string, renames: [string, string][]): void {
+  const names = new Map(
+    renames.flatMap(([from, to]) => (isDropped(to) ? [] : [[foldName(from), to]])),
+  );
+  for (const key of tables.flatMap(({ foreignKeys }) => foreignKeys)) {
+    if (foldName(key.referencedTableName) !== foldName(parent)) continue;
+    key.referencedColumnNames = key.referencedColumnNames.map(
+      (it) => names.get(foldName(it)) ?? it,
     );
   }
 }
