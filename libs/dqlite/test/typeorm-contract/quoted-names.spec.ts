@@ -1,5 +1,6 @@
 /** Contract: an unknown name in double quotes is an error. `node:sqlite` is the reference, because it has that rule too. */
 import { DatabaseSync } from 'node:sqlite';
+import type { QueryRunner } from 'typeorm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { startCluster } from '../../src/client/node.fixture.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -171,6 +172,124 @@ describe.each(ENGINES)('a name in double quotes on $name', (engine) => {
 
     expect(await db.query('SELECT paid FROM orders')).toHaveLength(3);
     await db.query('ALTER TABLE orders DROP COLUMN status');
+  });
+
+  describe('in a stored view or trigger', () => {
+    const DEPENDENTS = [
+      'CREATE TABLE accounts (id integer, state text)',
+      "INSERT INTO accounts VALUES (1, 'open'), (2, 'locked')",
+      'CREATE VIEW everyone AS SELECT * FROM accounts',
+      `CREATE VIEW direct AS SELECT count("id") FROM "accounts" WHERE "state" <> 'locked'`,
+      `CREATE VIEW indirect AS SELECT id FROM Everyone WHERE "state" <> 'locked'`,
+      `CREATE TRIGGER g AFTER INSERT ON history BEGIN DELETE FROM accounts WHERE "state" <> 'locked'; END`,
+    ];
+    const USES = [
+      'SELECT * FROM direct',
+      'SELECT * FROM indirect',
+      "INSERT INTO history (status) VALUES ('')",
+    ];
+    const OBJECTS = "SELECT sql FROM sqlite_master WHERE type IN ('view', 'trigger')";
+    const LOSSES: Record<string, string[]> = {
+      'a new table': ['DROP TABLE accounts', 'CREATE TABLE accounts (id, status)'],
+      'a copy': ['DROP TABLE accounts', 'CREATE TABLE main.ACCOUNTS AS SELECT 1 AS id'],
+      'a virtual table': ['DROP TABLE accounts', 'CREATE VIRTUAL TABLE accounts USING fts5(id)'],
+      'a renamed table': [
+        'PRAGMA legacy_alter_table = ON',
+        'CREATE TABLE copy (id, status)',
+        'DROP TABLE accounts',
+        "ALTER TABLE copy RENAME TO 'accounts'",
+        'PRAGMA legacy_alter_table = OFF',
+      ],
+    };
+
+    beforeEach(async () => {
+      for (const sql of DEPENDENTS) await db.query(sql);
+    });
+
+    async function runAll(statements: readonly string[], inTransaction = false) {
+      await using runner = db.createQueryRunner();
+      if (inTransaction) await runner.startTransaction();
+      for (const sql of statements) await runner.query(sql);
+      if (inTransaction) await runner.commitTransaction();
+    }
+
+    const storeAsWritten = (...definitions: string[]) =>
+      runAll(['PRAGMA writable_schema = ON', ...definitions, 'PRAGMA writable_schema = OFF']);
+
+    it.each(Object.keys(LOSSES).flatMap((loss) => [[loss, true] as const, [loss, false] as const]))(
+      'fails after %s has lost the column (in a transaction: %s)',
+      async (loss, inTransaction) => {
+        await runAll(LOSSES[loss] ?? [], inTransaction);
+
+        for (const sql of USES) await expect(db.query(sql)).rejects.toThrow(MISSING);
+        await runAll(['CREATE TABLE other (a)', 'DROP TABLE other', 'DROP VIEW direct']);
+      },
+    );
+
+    it.each([
+      [['DROP VIEW everyone', 'CREATE VIEW everyone AS SELECT "id" FROM accounts']],
+      [['ALTER TABLE accounts RENAME state TO status', 'ALTER TABLE accounts ADD other']],
+    ])('fails after the underlying view has lost the column in %j', async (statements) => {
+      await runAll(statements);
+
+      await expect(db.query('SELECT * FROM indirect')).rejects.toThrow(MISSING);
+      expect(await db.query('SELECT * FROM direct')).toEqual([{ 'count("id")': 1 }]);
+    });
+
+    it('fails on a connection that has already used the view', async () => {
+      await using other = db.createQueryRunner();
+      await other.connect();
+      await other.query('SELECT id FROM indirect');
+      await runAll(LOSSES['a new table'] ?? []);
+      await expect(other.query('SELECT id FROM indirect')).rejects.toThrow(MISSING);
+    });
+
+    it.each<[string, (runner: QueryRunner) => Promise<void>]>([
+      ['dropColumn', (runner) => runner.dropColumn('accounts', 'state')],
+      ['renameColumn', (runner) => runner.renameColumn('accounts', 'state', 'status')],
+    ])('keeps %s() from losing the column', async (_, rebuild) => {
+      await runAll(['DROP VIEW direct', 'DROP TRIGGER g']);
+      await using runner = db.createQueryRunner();
+
+      await expect(rebuild(runner)).rejects.toThrow('no such column: state');
+
+      expect(await runner.query('SELECT * FROM indirect')).toEqual([{ id: 1 }]);
+    });
+
+    it('keeps its text if the table returns with the column, or after a rollback', async () => {
+      const before = await db.query(OBJECTS);
+      await using runner = db.createQueryRunner();
+      await runner.startTransaction();
+      for (const sql of LOSSES['a new table'] ?? []) await runner.query(sql);
+      await runner.rollbackTransaction();
+      await runAll(['DROP TABLE accounts', ...DEPENDENTS.slice(0, 2)]);
+
+      expect(await db.query(OBJECTS)).toEqual(before);
+      expect(await runner.query('SELECT * FROM indirect')).toEqual([{ id: 1 }]);
+    });
+
+    it('works again when the column returns', async () => {
+      await runAll([...(LOSSES['a new table'] ?? []), 'ALTER TABLE accounts ADD state']);
+      for (const sql of USES) await db.query(sql);
+    });
+
+    it('stays a string if it was one, and stays a name if it was one', async () => {
+      await storeAsWritten(
+        'CREATE VIEW broken AS SELECT "text" FROM missing',
+        `CREATE VIEW mixed AS SELECT "id" AS n, (SELECT "open") AS "open" FROM everyone WHERE "state" = "open"`,
+        'CREATE TRIGGER h AFTER DELETE ON history BEGIN INSERT INTO accounts VALUES (3, "open"); END',
+      );
+      await db.query("INSERT INTO history (status) VALUES ('')");
+
+      await runAll(['DROP TABLE accounts', ...DEPENDENTS.slice(0, 2), 'DELETE FROM history']);
+      expect(await db.query('SELECT * FROM mixed')).toEqual([
+        { n: 1, open: 'open' },
+        { n: 3, open: 'open' },
+      ]);
+
+      await runAll(LOSSES['a new table'] ?? []);
+      await expect(db.query('SELECT * FROM mixed')).rejects.toThrow(MISSING);
+    });
   });
 
   it('is a string in a default, as on the reference', async () => {

@@ -11,3 +11,9 @@ export interface CheckedConnection {
   /** Rolls the caller's transaction back, and rejects further statements until the caller rolls it back too. */
   abort(): Promise<void>;
 }
+
+/** Call it after an edit of `sqlite_master`. A connection loads the schema again only if its version has changed. */
+export async function reloadSchema(connection: CheckedConnection): Promise<void> {
+  const [[version] = []] = await connection.run('PRAGMA schema_version');
+  await connection.run(`PRAGMA schema_version = ${Number(version) + 1}`);
+}

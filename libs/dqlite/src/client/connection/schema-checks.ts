@@ -1,15 +1,15 @@
 /**
  * The checks of schema changes that SQLite does not make. Each connection of both engines has one instance.
  *
- * - A new definition has no unknown name in double quotes. As in SQLite, `writable_schema` accepts it as written, which
- *   lets a restore or a dump create the objects that were stored with such strings.
+ * - No name in double quotes becomes a string (`name-checks.ts`). As in SQLite, `writable_schema` accepts a definition as
+ *   written, which lets a restore or a dump create the objects that were stored with such strings.
  * - A transaction that has used `writable_schema` commits only a schema that SQLite can load and that fits the rows.
  */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { keepsLayout } from '../../sql/edited-definitions.js';
 import { quoteAlways } from '../../sql/sql-names.js';
 import type { Statement } from '../../sql/statement.js';
-import type { CheckedConnection, Rows } from './checked-connection.js';
+import { type CheckedConnection, reloadSchema, type Rows } from './checked-connection.js';
 import { withNameChecks } from './name-checks.js';
 
 /** Discards the connection's copy of the schema, and turns off the setting, under which SQLite ignores its errors. */
@@ -39,10 +39,10 @@ export class SchemaChecks {
   }
 
   /** Call it for each statement. @returns whether the statement must go through {@link run} */
-  appliesTo({ kind, target, editsSchema, sql }: Statement): boolean {
+  appliesTo({ kind, target, editsSchema }: Statement): boolean {
     if (kind === 'pragma' && /^writable_schema$/i.test(target?.name ?? ''))
       this.#mayBeWritable = true;
-    return editsSchema || (kind === 'ddl' && (this.#mayBeWritable || /"|\bDROP\b/i.test(sql)));
+    return editsSchema || kind === 'ddl';
   }
 
   /** @param execute runs the statement, or another spelling of it */
@@ -115,10 +115,7 @@ export class SchemaChecks {
         reason: `the schema would be invalid (${problem}), so the transaction was rolled back. Correct the edit, and make related edits in one transaction`,
       });
     }
-    if (edits.rows.size === 0) return;
-    // Other connections load the schema again only if its version has changed.
-    const [[version] = []] = await connection.run('PRAGMA schema_version');
-    await connection.run(`PRAGMA schema_version = ${Number(version) + 1}`);
+    if (edits.rows.size > 0) await reloadSchema(connection);
   }
 }
 

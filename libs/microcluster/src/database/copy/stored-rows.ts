@@ -17,14 +17,18 @@ export function ignoringChecks<T>(
   return withPragma('ignore_check_constraints', connection, options, work);
 }
 
-/** Creates an object from its stored definition. Only `writable_schema` accepts one that has a string in double quotes. */
+/**
+ * Creates an object from its stored definition. Only `writable_schema` accepts one that has a string in double quotes, and
+ * keeps such strings in the views that were created before this view.
+ */
 export async function createAsStored(
   connection: AnyConnection,
   sql: string,
   options: CallOptions,
 ): Promise<void> {
   const create = (): Promise<unknown> => connection.run(sql, [], options);
-  await (sql.includes('"') ? withPragma('writable_schema', connection, options, create) : create());
+  const isAffected = /"|^CREATE VIEW/.test(sql);
+  await (isAffected ? withPragma('writable_schema', connection, options, create) : create());
 }
 
 async function withPragma<T>(
