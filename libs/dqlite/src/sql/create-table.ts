@@ -2,6 +2,7 @@
  * Parses CREATE TABLE, because pragmas report neither checks, names of constraints nor conflict clauses. It never
  * throws, and its result is meaningful only for a statement that SQLite accepts.
  */
+import { foldName } from './sql-names.js';
 import {
   contentsOf,
   following,
@@ -71,6 +72,14 @@ export interface ParsedForeignKey {
 
 const TABLE_CONSTRAINTS = ['CONSTRAINT', 'PRIMARY', 'UNIQUE', 'CHECK', 'FOREIGN'];
 const COLUMN_CONSTRAINTS = ['DEFAULT', 'COLLATE', 'REFERENCES', 'AS'];
+
+/** The folded name of the column that is the rowid: an integer that is the whole primary key. */
+export function rowidColumn({ columns, constraints }: ParsedTable): string | undefined {
+  const parts = constraints.flatMap((it) => (it.kind === 'primary key' ? it.parts : []));
+  const key = foldName(nameOf(parts[0]?.[0]));
+  const type = columns.find(({ name }) => foldName(name) === key)?.type ?? [];
+  return parts.length === 1 && foldName(type.map(nameOf).join()) === 'integer' ? key : undefined;
+}
 
 export function parseCreateTable(sql: string): ParsedTable {
   const statement = parseSql(sql);

@@ -270,7 +270,8 @@ describe.each(ENGINES)('a name in double quotes on $name', (engine) => {
 
     it('works again when the column returns', async () => {
       await runAll([...(LOSSES['a new table'] ?? []), 'ALTER TABLE accounts ADD state']);
-      for (const sql of USES) await db.query(sql);
+      await db.query("INSERT INTO accounts (id, state) VALUES (1, 'open'), (2, 'locked')");
+      expect(await db.query('SELECT * FROM indirect')).toEqual([{ id: 1 }]);
     });
 
     it('stays a string if it was one, and stays a name if it was one', async () => {

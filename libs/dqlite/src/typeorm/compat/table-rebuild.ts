@@ -8,6 +8,7 @@ import {
   parseCreateTable,
   type ParsedConstraint,
   type ParsedTable,
+  rowidColumn,
 } from '../../sql/create-table.js';
 import { undeclaredNames } from '../../sql/definition-probes.js';
 import { foldName, quoteAlways } from '../../sql/sql-names.js';
@@ -177,7 +178,9 @@ export class TableRebuild {
     // Copy the rowids, because a full-text index may refer to them.
     const hasRowids = !this.#stored.options.some(({ nodes }) => is(nodes[0], 'WITHOUT'));
     const copy =
-      hasRowids && !hasRowidColumn(created) ? sql.replace(COPY, '$1_rowid_, $2_rowid_, ') : sql;
+      hasRowids && rowidColumn(created) === undefined
+        ? sql.replace(COPY, '$1_rowid_, $2_rowid_, ')
+        : sql;
     if (!hasCounter(this.#stored) || !hasCounter(created)) return [[copy, []]];
     // Copy the counter, or the table would reuse the ids of deleted rows.
     const counter =
@@ -259,10 +262,4 @@ function namesOf({ columns }: ParsedTable): string[] {
 
 function hasCounter({ constraints }: ParsedTable): boolean {
   return constraints.some((it) => it.kind === 'primary key' && it.isAutoincrement);
-}
-
-/** Whether the primary key is the rowid. TypeORM writes a key of one column in that column. */
-function hasRowidColumn({ columns, constraints }: ParsedTable): boolean {
-  const key = constraints.find(({ kind }) => kind === 'primary key')?.owner;
-  return columns.some(({ name, type }) => name === key && comparable(type) === 'integer');
 }

@@ -1,6 +1,8 @@
 /** Decides how to find a row again after an INSERT has written it. */
 import type { EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { parseCreateTable, rowidColumn } from '../../sql/create-table.js';
+import { foldName } from '../../sql/sql-names.js';
 import { isWord, type Token, tokens } from '../../sql/sql-tokens.js';
 import type { SqlRow } from '../../engine/engine.js';
 import { type BuiltQuery, LAST_ROWID } from './read-back.js';
@@ -66,7 +68,15 @@ function givenKey(
   return names.length === 0 ? undefined : { kind: 'given', names, values };
 }
 
-/** The query that provides the input for {@link generatesConsecutiveIds}. */
+/** Whether a value of the row may have a subquery of the table. */
+export function readsTable(row: InsertedRow, table: string): boolean {
+  const name = table.toUpperCase();
+  return row
+    .values()
+    .some(({ sql }) => [...tokens(sql)].some(({ text }) => text.toUpperCase() === name));
+}
+
+/** The query that provides the input for {@link appendsRows}. */
 export function schemaQuery(table: string): BuiltQuery {
   return [
     `SELECT type, tbl_name, sql FROM sqlite_master WHERE type = 'trigger' OR (type = 'table' AND name = ? COLLATE NOCASE)`,
@@ -75,34 +85,38 @@ export function schemaQuery(table: string): BuiltQuery {
 }
 
 /**
- * Whether the ids that one INSERT generates are consecutive and end with the last rowid. They are not if a row can be
- * skipped, or if a trigger inserts or deletes rows of the same table. A false negative only costs time.
+ * Whether the rows with these keys become the last rows of the table, in their order. They may not if a row can be skipped
+ * or sets its own rowid, or if a trigger inserts or deletes rows of the same table. A false negative only costs time.
  */
-export function generatesConsecutiveIds(table: string, schema: readonly SqlRow[]): boolean {
+export function appendsRows(
+  table: string,
+  keys: readonly RowKey[],
+  schema: readonly SqlRow[],
+): boolean {
   const name = table.toUpperCase();
   const definition = schema.find(({ type }) => type === 'table');
-  if (definition === undefined || hasWord(tokensOf(definition), 'VIRTUAL', 'IGNORE', 'REPLACE')) {
-    return false;
-  }
+  if (definition === undefined) return false;
+  const words = tokensOf(definition);
+  if (isWord(words[1], 'VIRTUAL') || hasWord(words, 'IGNORE', 'REPLACE')) return false;
+  const rowid = rowidColumn(parseCreateTable(String(definition['sql'])));
+  const isGenerated = ({ kind, names: [id = ''] }: RowKey): boolean =>
+    kind === 'increment' ? foldName(id) === rowid : id === '_rowid_' && rowid === undefined;
+  if (!keys.every(isGenerated)) return false;
   const triggers = schema.filter(({ type }) => type === 'trigger');
   const fired = triggers
     .filter((trigger) => String(trigger['tbl_name']).toUpperCase() === name)
     .map(tokensOf)
     .filter((all) =>
-      hasWord(
-        all.slice(
-          0,
-          all.findIndex((it) => isWord(it, 'ON')),
-        ),
+      isWord(
+        all.find((it) => hasWord([it], 'INSERT', 'UPDATE', 'DELETE')),
         'INSERT',
       ),
     );
   if (fired.length === 0) return true;
+  const skipsRows = (all: readonly Token[]): boolean =>
+    all.some((token, at) => isWord(token, 'RAISE') && isWord(all[at + 2], 'IGNORE'));
   // One trigger can fire any other.
-  return (
-    !fired.some((all) => hasWord(all, 'IGNORE')) &&
-    !triggers.some((trigger) => addsOrDeletesRows(tokensOf(trigger), name))
-  );
+  return !fired.some(skipsRows) && !triggers.some((it) => addsOrDeletesRows(tokensOf(it), name));
 }
 
 function addsOrDeletesRows(all: readonly Token[], table: string): boolean {

@@ -15,6 +15,7 @@ import { convertRows } from '../compat/display-sql.js';
 import { type Dependency, GeneratedValues } from '../compat/generated-values.js';
 import { type QueryEnding, startQuery, toQueryFailedError } from '../compat/query-events.js';
 import type { BatchedQuery, PooledQueryRunner } from '../pooled-query-runner.js';
+import { isForeignKeyError } from './insert-and-read.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
 
 /** Runs a query that a builder needs before it can build its statement. */
@@ -162,7 +163,7 @@ class PendingStatement implements BatchedQuery {
   }
 }
 
-/** An INSERT builder falls back to another statement if the leader lacks RETURNING. */
+/** An INSERT builder falls back to another statement if the leader lacks RETURNING, or if a row refers to a later one. */
 async function sendWithFallbacks(
   runner: PooledQueryRunner,
   pending: readonly PendingStatement[],
@@ -172,9 +173,10 @@ async function sendWithFallbacks(
       return await sendAndLog(runner, pending);
     } catch (error) {
       const cause = databaseErrorOf(error);
-      const refused = cause?.code === 'STATEMENT_REFUSED' && pending[cause.statementIndex ?? -1];
-      if (!refused) throw error;
-      await refused.fail(error);
+      const failed = pending[cause?.statementIndex ?? -1];
+      if (!failed || !(cause?.code === 'STATEMENT_REFUSED' || isForeignKeyError(error)))
+        throw error;
+      await failed.fail(error);
     }
   }
 }

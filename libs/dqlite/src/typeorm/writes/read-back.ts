@@ -17,33 +17,37 @@ export type EntityRows = (ObjectLiteral | undefined)[];
 
 export const LAST_ROWID = 'last_insert_rowid()';
 
+type ReadColumn = Pick<ColumnMetadata, 'databaseName' | 'type'>;
+
 /** Which columns to read from which rows. */
 export interface RowSelection {
   /** The escaped table name. */
   readonly table: string;
-  readonly columns: readonly ColumnMetadata[];
+  readonly columns: readonly ReadColumn[];
   /** The names of the columns that identify a row. */
   readonly keyNames: readonly string[];
   /** For each entity, the SQL expressions of its key. */
   readonly keys: readonly (readonly string[])[];
 }
 
-/**
- * A query that returns each row with the index of its entity. SQLite compares the keys, so that affinity and collation
- * apply. The unary `+` removes a column's declared type, which dqlite's protocol would use to convert its values.
- */
+/** A query that returns each row with the index of its entity. SQLite compares the keys, so affinity and collation apply. */
 export function selectRows({ table, columns, keyNames, keys }: RowSelection): string {
+  const rows = keys.map((key, index) => `(${index}, ${key.join(', ')})`);
+  const matches = keyNames.map((name, at) => `t.${quoteAlways(name)} = +k.column${at + 2}`);
+  return (
+    `SELECT k.column1 AS entity, ${selectList(columns)} FROM (VALUES ${rows.join(', ')}) k ` +
+    `CROSS JOIN ${table} t ON ${matches.join(' AND ')}`
+  );
+}
+
+/** The columns of the table `t`. The unary `+` removes a declared type, by which dqlite's protocol would convert values. */
+export function selectList(columns: readonly ReadColumn[]): string {
   const selected = columns.map(({ databaseName, type }, at) => {
     const column = `t.${quoteAlways(databaseName)}`;
     // Convert `jsonb` to text, because TypeORM's SQLite drivers store it as a blob.
     return `${type === 'jsonb' ? `json(${column})` : `+${column}`} AS c${at}`;
   });
-  const rows = keys.map((key, index) => `(${index}, ${key.join(', ')})`);
-  const matches = keyNames.map((name, at) => `t.${quoteAlways(name)} = +k.column${at + 2}`);
-  return (
-    `SELECT k.column1 AS entity, ${selected.join(', ')} FROM (VALUES ${rows.join(', ')}) k ` +
-    `CROSS JOIN ${table} t ON ${matches.join(' AND ')}`
-  );
+  return selected.join(', ');
 }
 
 /** Converts the result of {@link selectRows} for `count` entities. */
@@ -53,11 +57,16 @@ export function toEntityRows(
   count: number,
 ): EntityRows {
   const rows: EntityRows = Array.from({ length: count });
-  for (const record of result?.records ?? []) {
-    const values = columns.map(({ databaseName }, at) => [databaseName, record[`c${at}`]]);
-    rows[Number(record['entity'])] = Object.fromEntries(values);
-  }
+  for (const record of result?.records ?? [])
+    rows[Number(record['entity'])] = toEntityRow(record, columns);
   return rows;
+}
+
+/** Converts a row of {@link selectList}. */
+export function toEntityRow(record: SqlRow, columns: readonly ColumnMetadata[]): ObjectLiteral {
+  return Object.fromEntries(
+    columns.map(({ databaseName }, at) => [databaseName, record[`c${at}`]]),
+  );
 }
 
 /** The distinct `columns`, preceded by the primary key columns that are properties of the entity. */
