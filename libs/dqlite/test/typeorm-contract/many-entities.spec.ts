@@ -83,6 +83,23 @@ describe.each(ENGINES)('many entities on $name', (engine) => {
     }
   });
 
+  it.each([undefined, 'postgres'])(
+    'keep each condition short enough for an index from %s',
+    async (portedFrom) => {
+      const [columns, keyOf] = KEYS['two columns'];
+      const db = await databases.open({ entities: [entityOf(columns)], portedFrom });
+      const create = () => Array.from({ length: 1010 }, (_, n) => ({ ...keyOf(n), n }));
+      await db.manager.insert('item', create());
+      const log = vi.spyOn(db.logger, 'logQuery');
+
+      await db.manager.remove('item', create().slice(2));
+
+      const conditions = log.mock.calls.flatMap(([sql]) => sql.split(' WHERE '));
+      expect(Math.max(...conditions.map((it) => it.split(' OR ').length))).toBe(1000);
+      expect(await db.query('SELECT n FROM item ORDER BY n')).toEqual([{ n: 0 }, { n: 1 }]);
+    },
+  );
+
   it('get the parameter names that TypeORM gives, without a search for each', async () => {
     const [columns, keyOf] = KEYS['two columns'];
     const db = await databases.open({ entities: [entityOf(columns)] });

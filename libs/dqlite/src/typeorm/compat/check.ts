@@ -144,7 +144,14 @@ export const REQUIRED_METHODS: readonly (readonly [
   [
     'DeleteQueryBuilder',
     DeleteQueryBuilder.prototype,
-    [...WHERE_METHODS, 'execute', 'obtainQueryRunner', 'replacePropertyNamesForTheWholeQuery'],
+    [
+      ...WHERE_METHODS,
+      'createWhereClausesExpression',
+      'execute',
+      'getWhereCondition',
+      'obtainQueryRunner',
+      'replacePropertyNamesForTheWholeQuery',
+    ],
   ],
   [
     'RawSqlResultsToEntityTransformer',
@@ -165,7 +172,7 @@ export const REQUIRED_METHODS: readonly (readonly [
   ],
   ['BroadcasterResult', BroadcasterResult.prototype, ['wait']],
   ['ApplyValueTransformers', ApplyValueTransformers, ['transformFrom', 'transformTo']],
-  ['OrmUtils', OrmUtils, ['compareIds', 'mergeDeep']],
+  ['OrmUtils', OrmUtils, ['chunk', 'compareIds', 'deepCompare', 'mergeDeep']],
   ['SubjectDatabaseEntityLoader', SubjectDatabaseEntityLoader.prototype, ['load']],
   ['TableUtils', TableUtils, ['createTableColumnOptions']],
 ];

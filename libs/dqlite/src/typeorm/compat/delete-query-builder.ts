@@ -6,10 +6,14 @@ import {
   type QueryRunner,
 } from 'typeorm';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
+import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { executeWrite, writingRunner } from './autocommit.js';
 import { storedCondition } from './finds/find-conditions.js';
 import { ownClass } from './overrides.js';
 import { withColumnNames } from './property-names.js';
+
+/** SQLite stops planning a chain of several thousand keys, and then tests each row against all of them. */
+export const MAX_KEYS_PER_CONDITION = 1000;
 
 /** Converts the operands of conditions to their stored form. */
 export class DqliteDeleteQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
@@ -21,6 +25,26 @@ export class DqliteDeleteQueryBuilder<Entity extends ObjectLiteral> extends ownC
 
   protected override obtainQueryRunner(): QueryRunner {
     return writingRunner(this, super.obtainQueryRunner());
+  }
+
+  /** Splits the keys of a large `remove()` among subqueries. It stays one statement, because rows can refer to each other. */
+  protected override getWhereCondition(
+    where: Parameters<DeleteQueryBuilder<Entity>['getWhereCondition']>[0],
+  ): WhereClauseCondition {
+    const condition = super.getWhereCondition(where);
+    const { mainAlias } = this.expressionMap;
+    const isLong = Array.isArray(condition) && condition.length > MAX_KEYS_PER_CONDITION;
+    if (!isLong || !Array.isArray(where) || !mainAlias?.hasMetadata) return condition;
+    const { metadata } = mainAlias;
+    const isKey = (it: ObjectLiteral): boolean =>
+      OrmUtils.deepCompare(it, metadata.getEntityIdMap(it));
+    if (!where.every(isKey)) return condition;
+    const key = metadata.primaryColumns.map((it) => this.escape(it.databaseName)).join(', ');
+    const select = `SELECT ${key} FROM ${this.getTableName(this.getMainTableName())} WHERE `;
+    const selects = OrmUtils.chunk(condition, MAX_KEYS_PER_CONDITION).map(
+      (part) => select + this.createWhereClausesExpression(part),
+    );
+    return `(${key}) IN (SELECT * FROM (${selects.join(' UNION ALL ')}))`;
   }
 
   protected override replacePropertyNamesForTheWholeQuery(sql: string): string {

@@ -16,6 +16,7 @@ import {
 import type { Subject } from 'typeorm/persistence/Subject.js';
 import { SubjectDatabaseEntityLoader } from 'typeorm/persistence/SubjectDatabaseEntityLoader.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
+import { MAX_KEYS_PER_CONDITION } from './delete-query-builder.js';
 import { cachedFind, createsOriginalBuilders } from './finds/cached-find.js';
 import { originalMethods, wrapMethod } from './original-methods.js';
 import { SchemaQueryRunner } from './schema-query-runner.js';
@@ -65,13 +66,18 @@ function loadingRunner(
   const getRepository = (target: Target): object => ({
     createQueryBuilder: () => ({
       setFindOptions: (options: FindManyOptions) => ({
-        whereInIds: (ids: unknown) => ({
-          getMany(): Promise<ObjectLiteral[]> {
-            const stored = read(manager, target, options, ids);
-            if (!isIndexed) return stored;
-            const group = subjects.filter(({ metadata }) => metadata.target === target);
+        whereInIds: (ids: unknown[]) => ({
+          async getMany(): Promise<ObjectLiteral[]> {
+            if (!isIndexed) return read(manager, target, options, ids);
+            const parts = [];
+            for (const part of OrmUtils.chunk(ids, MAX_KEYS_PER_CONDITION))
+              parts.push(await read(manager, target, options, part));
+            match(
+              subjects.filter(({ metadata }) => metadata.target === target),
+              parts.flat(),
+            );
             // Leave no entity for TypeORM to compare.
-            return stored.then((entities) => match(group, entities)).then(() => []);
+            return [];
           },
         }),
       }),
