@@ -14,7 +14,7 @@ const WRAPPED = Symbol.for('microcluster.wrappedMethods');
 const wrapped: WeakMap<Method, Method> = Reflect.get(globalThis, WRAPPED) ?? new WeakMap();
 Reflect.set(globalThis, WRAPPED, wrapped);
 
-const lookupGetter: (this: object, name: string) => unknown = Reflect.get({}, '__lookupGetter__');
+const getterOf: (this: object, name: string) => unknown = Reflect.get({}, '__lookupGetter__');
 
 /**
  * @param only the names to check. By default, these are all methods and getters of the classes, or all static ones.
@@ -24,38 +24,48 @@ export function originalMethods(
   classes: readonly Class[],
   only?: readonly string[] | 'static',
 ): (object: object) => boolean {
-  const source = classes.map((it) => Function.prototype.toString.call(it)).join('\n');
+  const source = classes.map(sourceOf).join('\n');
   const all = classes.flatMap((it) =>
     Object.getOwnPropertyNames(only === 'static' ? it : it.prototype),
   );
   // Omit the methods that a library has added, because TypeORM does not call them.
   const declared = new Set(all.filter((it) => it !== 'constructor' && source.includes(`${it}(`)));
-  const members = Array.from(typeof only === 'object' ? only : declared, (name) => ({
-    name,
-    isGetter: source.includes(`get ${name}(`),
-    last: null as unknown,
-    isOriginal: false,
-  }));
+  const names = typeof only === 'object' ? only : [...declared];
+  const getters = new Set(source.match(/(?<=\bget )\w+(?=\()/g));
+  const isInSource = new WeakMap<object, boolean>();
   const isDeclared = (value: unknown, name: string): boolean => {
     if (typeof value !== 'function') return false;
     const inner = wrapped.get(value as Method);
     if (inner) return isDeclared(inner, name);
-    return value.name === name && source.includes(Function.prototype.toString.call(value));
+    const isNamed = value.name === name || value.name === `get ${name}`;
+    return isNamed && isInSource.getOrInsertComputed(value, () => source.includes(sourceOf(value)));
   };
+  // Generate the lookups, which V8 then reduces to a few checks. A loop over the names takes about 7 µs for each find.
+  const lookups = names.map((it) =>
+    getters.has(it)
+      ? `getterOf.call(object, ${JSON.stringify(it)})`
+      : `object[${JSON.stringify(it)}]`,
+  );
+  const read = new Function('object', 'getterOf', `return [${lookups.join()}]`);
+  const hasValues = new Function(
+    'object',
+    'getterOf',
+    'values',
+    `return ${lookups.map((it, at) => `${it} === values[${at}]`).join(' && ')}`,
+  );
+  let values: unknown[] | undefined;
+  let isOriginal = false;
   return (object) => {
-    for (const member of members) {
-      const { name, isGetter } = member;
-      const value = isGetter
-        ? lookupGetter.call(object, name)
-        : (object as Record<string, unknown>)[name];
-      if (value !== member.last) {
-        member.last = value;
-        member.isOriginal = isDeclared(value, isGetter ? `get ${name}` : name);
-      }
-      if (!member.isOriginal) return false;
-    }
-    return true;
+    if (values && hasValues(object, getterOf, values)) return isOriginal;
+    const current: unknown[] = read(object, getterOf);
+    isOriginal = names.every((name, at) => isDeclared(current[at], name));
+    values = current;
+    return isOriginal;
   };
+}
+
+function sourceOf(code: object): string {
+  return Function.prototype.toString.call(code);
 }
 
 /** Wraps a method of TypeORM for the whole process. The wrapper counts as original if the method does. */
