@@ -1,7 +1,7 @@
 /** The TypeORM data source. It behaves the same on replicated dqlite and on embedded sqlite3. */
 import {
   type DataSource,
-  type EntityManager,
+  EntityManager,
   type InsertResult,
   MigrationExecutor,
   type ObjectLiteral,
@@ -282,7 +282,7 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   override createEntityManager(queryRunner?: QueryRunner): EntityManager {
-    return addOverrides(super.createEntityManager(queryRunner), IncrementManager);
+    return addOverrides(super.createEntityManager(queryRunner), EntityManager, IncrementManager);
   }
 
   /**

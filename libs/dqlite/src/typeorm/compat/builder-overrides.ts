@@ -23,7 +23,7 @@ import { addOverrides, hasOverrides } from './overrides.js';
 import { requireApi } from './require-api.js';
 import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
-import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
+import { DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 type Builder = QueryBuilder<ObjectLiteral>;
 
@@ -76,15 +76,16 @@ function adoptInto(dataSource: DataSource, builder: Builder): void {
 }
 
 function adopt(builder: Builder): void {
-  const {
-    insert = SqliteInsertBuilder,
-    update = DqliteUpdateQueryBuilder,
-    softDelete = DqliteSoftDeleteQueryBuilder,
-  } = rulesOf(builder.dataSource).builders ?? {};
-  if (builder instanceof SelectQueryBuilder) addOverrides(builder, DqliteSelectQueryBuilder);
-  else if (builder instanceof InsertQueryBuilder) addOverrides(builder, insert);
-  else if (builder instanceof UpdateQueryBuilder) addOverrides(builder, update);
-  else if (builder instanceof SoftDeleteQueryBuilder) addOverrides(builder, softDelete);
-  else if (builder instanceof DeleteQueryBuilder) addOverrides(builder, DqliteDeleteQueryBuilder);
+  const { insert = SqliteInsertBuilder, update = DqliteUpdateQueryBuilder } =
+    rulesOf(builder.dataSource).builders ?? {};
+  const kinds = [
+    [SelectQueryBuilder, DqliteSelectQueryBuilder],
+    [InsertQueryBuilder, insert],
+    [UpdateQueryBuilder, update],
+    [SoftDeleteQueryBuilder, update],
+    [DeleteQueryBuilder, DqliteDeleteQueryBuilder],
+  ] as const;
+  const kind = kinds.find(([type]) => builder instanceof type);
+  if (kind) addOverrides(builder, kind[0], kind[1]);
   else if (builder instanceof RelationQueryBuilder) ambientRelationBuilder(builder);
 }

@@ -22,7 +22,7 @@ import { PooledDriver } from './pooled-driver.js';
 import { SchemaQueryRunner } from './schema-query-runner.js';
 import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { SqliteDataSource } from './sqlite-data-source.js';
-import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
+import { DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 function engine(): SqliteEngine {
   const directory = mkdtempSync(join(tmpdir(), 'microcluster-compat-'));
@@ -87,7 +87,6 @@ describe('the check of TypeORM methods', () => {
       DqliteSelectQueryBuilder,
       DqliteInsertQueryBuilder,
       DqliteUpdateQueryBuilder,
-      DqliteSoftDeleteQueryBuilder,
       DqliteDeleteQueryBuilder,
     ].flatMap(({ prototype }) => {
       // A class of overrides extends a proxy of TypeORM's prototype.

@@ -25,6 +25,8 @@ export function originalMethods(
   only?: readonly string[] | 'static',
 ): (object: object) => boolean {
   const source = classes.map(sourceOf).join('\n');
+  // Without the source, as after a compiler has turned the classes into functions, nothing can be proved.
+  if (!classes.every((it) => sourceOf(it).startsWith('class'))) return () => false;
   const all = classes.flatMap((it) =>
     Object.getOwnPropertyNames(only === 'static' ? it : it.prototype),
   );

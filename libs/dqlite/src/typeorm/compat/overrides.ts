@@ -17,8 +17,6 @@ interface Layer {
 
 /** Not a symbol, because the handlers of the application's proxies often expect strings. */
 const LAYER = 'dqliteLayer';
-/** TypeORM's class for each result of {@link ownClass}. */
-const standIns = new WeakMap<Class, Class>();
 const prototypes = new WeakMap<Class, WeakMap<object, object>>();
 
 /**
@@ -26,25 +24,23 @@ const prototypes = new WeakMap<Class, WeakMap<object, object>>();
  * subclass. The class is never instantiated, so its fields cannot have initializers.
  */
 export function ownClass<Type extends Class>(type: Type): Type {
-  const standIn = Object.assign(function () {}, {
-    prototype: new Proxy(type.prototype, {
-      get: (target, name, object) =>
-        name === LAYER ? undefined : Reflect.get(layerOf(object)?.base ?? target, name, object),
-    }),
+  const prototype = new Proxy(type.prototype, {
+    get: (target, name, object) =>
+      name === LAYER ? undefined : Reflect.get(layerOf(object)?.base ?? target, name, object),
   });
-  standIns.set(standIn, type);
-  return standIn as Class as Type;
+  return Object.assign(function () {}, { prototype }) as Class as Type;
 }
 
 /**
+ * @param type the class of TypeORM of which `object` is an instance
  * @param overrides extends a result of {@link ownClass}
  * @throws DqliteError `MISUSE` if a helper of `overrides` would hide a member of the application's subclass
  */
-export function addOverrides<T extends object>(object: T, overrides: Class): T {
+export function addOverrides<T extends object>(object: T, type: Class, overrides: Class): T {
   if (hasOverrides(object)) return object;
   const base: object = Object.getPrototypeOf(object);
   const known = prototypes.getOrInsertComputed(overrides, () => new WeakMap());
-  const prototype = known.getOrInsertComputed(base, () => createPrototype(base, overrides));
+  const prototype = known.getOrInsertComputed(base, () => createPrototype(base, type, overrides));
   return Object.setPrototypeOf(object, prototype);
 }
 
@@ -71,9 +67,8 @@ function layerOf(object: object): Layer | undefined {
   return (object as { [LAYER]?: Layer })[LAYER];
 }
 
-function createPrototype(base: object, overrides: Class): object {
-  const ours = lineageOf(overrides);
-  const type = standIns.get(ours.pop() ?? overrides) ?? overrides;
+function createPrototype(base: object, type: Class, overrides: Class): object {
+  const ours = lineageOf(overrides).slice(0, -1);
   const { constructor: _, ...members }: PropertyDescriptorMap = Object.assign(
     {},
     ...ours.toReversed().map(({ prototype }) => Object.getOwnPropertyDescriptors(prototype)),

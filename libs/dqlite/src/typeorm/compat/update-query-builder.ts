@@ -10,7 +10,6 @@ import type { ReturningType } from 'typeorm/driver/types/ReturningType.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
-import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
 import { executeWrite, writingRunner } from './autocommit.js';
@@ -28,6 +27,7 @@ import {
   withKeyColumns,
 } from '../writes/read-back.js';
 
+/** Also for the builder of soft deletes, which has the same methods. */
 export class DqliteUpdateQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
   UpdateQueryBuilder,
 )<Entity> {
@@ -42,8 +42,10 @@ export class DqliteUpdateQueryBuilder<Entity extends ObjectLiteral> extends ownC
     );
   }
 
+  /** TypeORM would also return the columns that it reloads, which {@link updateAndRead} reads instead. */
   protected override createReturningExpression(type: ReturningType): string {
-    return returningOnRequest(this.expressionMap, () => super.createReturningExpression(type));
+    const changes = hasReturningClause(this.expressionMap) ? {} : { extraReturningColumns: [] };
+    return withChanges(this.expressionMap, changes, () => super.createReturningExpression(type));
   }
 
   protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
@@ -56,43 +58,6 @@ export class DqliteUpdateQueryBuilder<Entity extends ObjectLiteral> extends ownC
   ): WhereClauseCondition {
     return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
-}
-
-export class DqliteSoftDeleteQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
-  SoftDeleteQueryBuilder,
-)<Entity> {
-  override async execute(): Promise<UpdateResult> {
-    return finishResult(this, await executeWrite(this, () => super.execute()));
-  }
-
-  protected override obtainQueryRunner(): QueryRunner {
-    const runner = super.obtainQueryRunner();
-    return writingRunner(this, runner, (update) =>
-      updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
-    );
-  }
-
-  protected override createReturningExpression(type: ReturningType): string {
-    return returningOnRequest(this.expressionMap, () => super.createReturningExpression(type));
-  }
-
-  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
-    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
-  }
-
-  protected override getWherePredicateCondition(
-    path: string,
-    value: unknown,
-  ): WhereClauseCondition {
-    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
-  }
-}
-
-/** TypeORM would also return the columns that it reloads, which {@link updateAndRead} reads instead. */
-function returningOnRequest(map: QueryExpressionMap, create: () => string): string {
-  return hasReturningClause(map)
-    ? create()
-    : withChanges(map, { extraReturningColumns: [] }, create);
 }
 
 /** Runs the UPDATE, followed by a read of the columns that TypeORM reloads for the entities of `whereEntity()`. */

@@ -42,7 +42,7 @@ export interface ValueRules {
   countedValueSql?(column: string): string;
   /** The classes of overrides that replace those in `../compat/builder-overrides.ts`. */
   readonly builders?: {
-    readonly [Kind in 'insert' | 'update' | 'softDelete']?: { readonly prototype: object };
+    readonly [Kind in 'insert' | 'update']?: { readonly prototype: object };
   };
   /** @returns undefined if TypeORM's `clearTable()` applies */
   clearTable?(runner: QueryRunner, table: string, cascade: boolean): Promise<void> | undefined;

@@ -1,4 +1,4 @@
-/** The UPDATE builders for `portedFrom: 'mysql'`, which accept `orderBy()` and `limit()`. */
+/** The builder of updates and soft deletes for `portedFrom: 'mysql'`, which accepts `orderBy()` and `limit()`. */
 import {
   type ObjectLiteral,
   type QueryBuilder,
@@ -9,7 +9,7 @@ import { DqliteError } from '../../../errors/index.js';
 import { difference, requireAllowed } from '../../values/differences.js';
 import { requireRowCounts } from '../../values/ported/limits.js';
 import { uniqueKeysOf } from '../../values/ported/violations.js';
-import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from '../update-query-builder.js';
+import { DqliteUpdateQueryBuilder } from '../update-query-builder.js';
 
 export class MysqlUpdateBuilder<E extends ObjectLiteral> extends DqliteUpdateQueryBuilder<E> {
   override async execute(): Promise<UpdateResult> {
@@ -31,25 +31,6 @@ export class MysqlUpdateBuilder<E extends ObjectLiteral> extends DqliteUpdateQue
   protected override createOrderByExpression(): string {
     const what = orderedKeyUpdate(this);
     if (what !== undefined) requireAllowed(this.dataSource, [difference(what, UNORDERED)]);
-    return '';
-  }
-
-  protected override createLimitExpression(): string {
-    return '';
-  }
-}
-
-export class MysqlSoftDeleteBuilder<
-  E extends ObjectLiteral,
-> extends DqliteSoftDeleteQueryBuilder<E> {
-  protected override createWhereExpression(): string {
-    const where = super.createWhereExpression();
-    if (!this.expressionMap.limit) return where;
-    const table = this.getTableName(this.getMainTableName());
-    return limitedWhere(this, `${table}${where}${super.createOrderByExpression()}`);
-  }
-
-  protected override createOrderByExpression(): string {
     return '';
   }
 

@@ -1,9 +1,6 @@
 /** The rules of a data source with `portedFrom`: the results of PostgreSQL or MySQL. */
 import { MysqlInsertBuilder, PostgresInsertBuilder } from '../../compat/ported/insert-builders.js';
-import {
-  MysqlSoftDeleteBuilder,
-  MysqlUpdateBuilder,
-} from '../../compat/ported/mysql-update-builders.js';
+import { MysqlUpdateBuilder } from '../../compat/ported/mysql-update-builders.js';
 import type { ValueRules } from '../value-rules.js';
 import type { PortedFrom } from '../value-type.js';
 import { truncate } from './clear-table.js';
@@ -28,11 +25,7 @@ export const PORTED_RULES: Readonly<Record<PortedFrom, ValueRules>> = {
     ...commonRules('mysql'),
     // MySQL omits every row with a NULL. The quotes are needed because the walker rejects `||` on some columns.
     countedValueSql: (column) => `nullif(quote(${column}), 'NULL')`,
-    builders: {
-      insert: MysqlInsertBuilder,
-      update: MysqlUpdateBuilder,
-      softDelete: MysqlSoftDeleteBuilder,
-    },
+    builders: { insert: MysqlInsertBuilder, update: MysqlUpdateBuilder },
     // TypeORM rejects `cascade` on MySQL, as it does on SQLite.
     clearTable: (runner, table, cascade) =>
       cascade ? undefined : truncate(runner, 'mysql', table, false),
