@@ -1,4 +1,5 @@
 /** An application that reads locally, with its public server and the services, on three members. */
+import { AsyncResource } from 'node:async_hooks';
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import {
@@ -191,6 +192,28 @@ it('keeps the framework and the services on the leader', async () => {
   expect(await counters(member)).toEqual([0, 0]);
 
   expect(await read(db)).toBe('a');
+  expect(await counters(member)).not.toEqual([0, 0]);
+});
+
+it('lets the services join a local read transaction', async () => {
+  const {
+    leader,
+    followers: [member],
+  } = await start({ typeorm: LOCAL });
+  const { db } = of(member);
+  const [files, queue] = [member.get(FileStore), member.get(JobQueue)];
+  await files.put('early', Buffer.from('a'));
+  const addLate = AsyncResource.bind(() => leader.get(FileStore).put('late', Buffer.from('b')));
+  await db.readTransaction(async () => {
+    expect(await files.list()).toMatchObject([{ key: 'early' }]);
+    await addLate();
+    expect(await files.list()).toMatchObject([{ key: 'early' }]);
+
+    await expect(files.delete('early')).rejects.toThrow('read-only');
+    await expect(queue.add('work', 1)).rejects.toThrow('read-only');
+    const locking = member.get(Locks).withLock('lock', () => undefined);
+    await expect(locking).rejects.toMatchObject({ code: 'MISUSE' });
+  });
   expect(await counters(member)).not.toEqual([0, 0]);
 });
 
