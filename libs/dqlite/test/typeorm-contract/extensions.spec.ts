@@ -150,6 +150,20 @@ describe("an application's extensions", () => {
     expect(outcomes).toEqual(await outcomesOf(oracle));
   });
 
+  it('see the earlier statements of a batch', async () => {
+    for (const sql of RESET) await db.query(sql);
+    using patch = patcher();
+    patch(UpdateQueryBuilder.prototype, 'execute', async (call, builder) => {
+      builder.set({ views: await builder.queryRunner.manager.count('doc') });
+      return call();
+    });
+    const builder = () => db.createQueryBuilder('doc', 'doc');
+
+    await db.batch([builder().delete().where('id > 1'), builder().update()]);
+
+    expect(await db.query('SELECT views FROM doc')).toEqual([{ views: 1 }]);
+  });
+
   it('leave the builders of other data sources unchanged', () => {
     const builder = oracle.createQueryBuilder();
 
@@ -175,13 +189,18 @@ describe("an application's extensions", () => {
   });
 
   it('are refused if an insert would send statements that skip them', async () => {
-    const columns = { id: { type: 'integer', primary: true, generated: true } } as const;
+    const columns = {
+      id: { type: 'integer', primary: true },
+      n: { type: 'integer', default: 1 },
+    } as const;
     const entities = [new EntitySchema({ name: 'row', columns })];
     const { manager } = await databases.open({ entities });
     using patch = patcher();
     patch(QueryBuilder.prototype, 'getQueryAndParameters', (call) => call());
 
-    await expect(manager.insert('row', [{ id: 5 }, {}])).rejects.toThrow('updateEntity(false)');
+    await expect(manager.insert('row', { id: () => '2 + 3' })).rejects.toThrow(
+      'updateEntity(false)',
+    );
     expect(await manager.count('row')).toBe(0);
   });
 });

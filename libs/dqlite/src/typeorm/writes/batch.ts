@@ -8,6 +8,7 @@ import { type BatchInput, withIndex } from './batch-input.js';
 import { executeThrough, isBuilder } from '../compat/batched-builder.js';
 import type { InterceptedQuery } from '../compat/execute-hooks.js';
 import { callsListeners, hasGeneralSubscriber } from '../compat/listeners.js';
+import { hasOnlyOriginalMethods } from '../compat/overrides.js';
 import { runPipelined } from './pipelined-batch.js';
 import type { PooledQueryRunner } from '../pooled-query-runner.js';
 import type { TransactionLevel } from '../transactions/transaction-level.js';
@@ -23,11 +24,14 @@ export async function runBatch(
   return results ?? runInTransaction(runner, inputs);
 }
 
-/** Listeners can read, write and fail between two statements. */
+/** Listeners, and the application's methods of a builder, can read, write and fail between two statements. */
 export function hasListeners(runner: PooledQueryRunner, inputs: readonly BatchInput[]): boolean {
   return (
     hasGeneralSubscriber(runner.dataSource) ||
-    inputs.some(({ source }) => isBuilder(source) && callsListeners(source))
+    inputs.some(
+      ({ source }) =>
+        isBuilder(source) && (callsListeners(source) || !hasOnlyOriginalMethods(source)),
+    )
   );
 }
 
