@@ -238,6 +238,18 @@ describe.each(ENGINES)('exact values on $name', (engine) => {
       await expect(statement()).rejects.toThrow('15 significant digits');
   });
 
+  it('checks one fragment among many rows or alternatives', async () => {
+    const ids = [1, 2, 3, 4, 5, 6];
+    await items.insert(ids.map((id) => ({ id, balance: '1' })));
+    for (const odd of ids) {
+      const rows = ids.map((id) => ({ id: id + 6, balance: id === odd ? () => LONG : '1' }));
+      await expect(items.insert(rows)).rejects.toThrow('15 significant digits');
+      const balance = Raw((it) => `${it} = '${LONG}'`);
+      const alternatives = ids.map((id) => ({ id: In(ids), ...(id === odd && { balance }) }));
+      await expect(find(alternatives)).rejects.toThrow('15 significant digits');
+    }
+  });
+
   it('compares with a bound that has too many digits', async () => {
     await items.insert([-1 / 3, 0, 1 / 3].map((balance, id) => ({ id, balance })));
     for (const [limit, above] of [

@@ -170,6 +170,19 @@ describe.each(ENGINES)('time columns on $name', (engine) => {
     },
   );
 
+  it('compares the declared times of a view whose query cannot be built', async () => {
+    const view = new EntitySchema<ObjectLiteral>({
+      name: 'shown',
+      type: 'view',
+      synchronize: false,
+      expression: (source) => source.getRepository('missing').createQueryBuilder(),
+      columns: { id: { type: Number }, at: { type: Date } },
+    });
+    const { source } = await open({ type: Date }, view);
+    await source.query('CREATE VIEW shown AS SELECT * FROM event');
+    expect(await compare(source.getRepository(view), asText)).toEqual(FOUND);
+  });
+
   it('compares an embedded column behind a relation as a time', async () => {
     const at = { type: Date, name: 'é' };
     const schema = new EntitySchema<ObjectLiteral>({ name: 'period', columns: { at } });

@@ -73,11 +73,9 @@ function isAssignedRowid(column: ColumnMetadata, entity: EntityMetadata): boolea
 }
 
 /** `@ViewColumn()` declares no type, so the types come from the view's query. */
-function viewColumns(
-  { expression = '', dataSource, tablePath }: EntityMetadata,
-  outer: Scope,
-): Columns {
-  const sql = typeof expression === 'string' ? expression : expression(dataSource).getQuery();
+function viewColumns(view: EntityMetadata, outer: Scope): Columns {
+  const { dataSource, tablePath } = view;
+  const sql = viewSql(view);
   const scope = new Scope(outer.database, outer);
   // Register an empty list first, because a view that a migration creates may select from itself.
   scope.tables.set(foldName(tablePath), () => []);
@@ -85,4 +83,14 @@ function viewColumns(
   const columns = rulesOf(dataSource).createWalker(editor).visit(parseNodes(sql), scope);
   requireAllowed(dataSource, editor.differences);
   return columns;
+}
+
+function viewSql({ expression = '', dataSource }: EntityMetadata): string {
+  try {
+    return typeof expression === 'string' ? expression : expression(dataSource).getQuery();
+  } catch (error) {
+    // TypeORM reads a view without building its query, which may need other entities. The declared types then apply.
+    if (rulesOf(dataSource).convertsRows) throw error;
+    return '';
+  }
 }

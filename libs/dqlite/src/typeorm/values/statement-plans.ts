@@ -61,7 +61,11 @@ function plannerOf(dataSource: DataSource): Planner {
   if (planner === undefined) {
     const rules = rulesOf(dataSource);
     const schema = entityScope(dataSource);
-    const plans = sqlCache((sql) => planOf(sql, schema, rules));
+    const plans = sqlCache((sql): Plan => {
+      const shape = rules.shapeOf?.(sql) ?? sql;
+      const plan = shape === sql ? undefined : plans.memo(shape);
+      return plan?.sql === shape ? { ...plan, sql } : planOf(sql, schema, rules);
+    });
     planner = (sql, prepare) => (prepare ? planOf(sql, schema, rules, prepare) : plans.memo(sql));
     planners.set(dataSource.entityMetadatas, planner);
   }

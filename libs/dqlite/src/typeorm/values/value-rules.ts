@@ -49,6 +49,8 @@ export interface ValueRules {
 
   /** Replaces the amount of `increment()` with a parameter. */
   bindIncrement?(statement: NamedStatement): NamedStatement;
+  /** A shorter statement that the pass changes whenever it changes this one. */
+  shapeOf?(sql: string): string;
   /** Creates the pass over the finished SQL of a query builder. */
   createWalker(editor: StatementEditor): StatementWalker;
   /** The query for the stored definitions that {@link correctQuery} needs for some statements. */

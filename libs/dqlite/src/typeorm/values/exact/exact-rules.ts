@@ -5,6 +5,7 @@ import { createExactType } from './column-checks.js';
 import { ExactWalker } from './exact-walker.js';
 import { convertOperator } from './operators.js';
 import { bindIncrement } from './increments.js';
+import { shapeOf } from './statement-shape.js';
 
 export const EXACT_RULES: ValueRules = {
   dialect: 'sqlite',
@@ -16,6 +17,7 @@ export const EXACT_RULES: ValueRules = {
   createColumnType: createExactType,
   convertOperator,
   bindIncrement,
+  shapeOf,
   createWalker: (editor) => new ExactWalker(editor),
   toDriverError(error) {
     const raised = raisedInvalid(error);
