@@ -198,7 +198,7 @@ describe("an application's extensions", () => {
     using patch = patcher();
     patch(QueryBuilder.prototype, 'getQueryAndParameters', (call) => call());
 
-    await expect(manager.insert('row', { id: () => '2 + 3' })).rejects.toThrow(
+    await expect(manager.upsert('row', { id: () => '2 + 3' }, ['id'])).rejects.toThrow(
       'updateEntity(false)',
     );
     expect(await manager.count('row')).toBe(0);
