@@ -1,4 +1,4 @@
-/** Provides libdqlite without our patches, as Go members and members of earlier releases run it. Nothing is installed. */
+/** Provides libdqlite without our patches, as Go members run it. Nothing is installed. */
 import { cp, mkdir, readdir, realpath, symlink, writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';

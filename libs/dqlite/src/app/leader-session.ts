@@ -96,8 +96,8 @@ export class LeaderSession {
    * term and the index of an entry that they have sent but not stored, and the stand-by then keeps the wrong entry.
    */
   async supportsOnlyStandBy(): Promise<boolean> {
-    const progress = await this.#connection.replication(this.#wait(REQUEST_TIMEOUT_MS));
-    return progress?.[0]?.beginsTerms === true;
+    // Only the pinned engine reports its replication.
+    return (await this.#connection.replication(this.#wait(REQUEST_TIMEOUT_MS))) !== undefined;
   }
 
   /** Waits while any of `nodes` is loading the log. Returns false after the timeout, although the nodes keep loading. */

@@ -44,11 +44,8 @@ export const LOCAL_MARKER = 'mc-local';
 /** What the pinned engine reports in the last field of a response's header. */
 export const POSITION_FLAG = { present: 1, leader: 2, identity: 4, committed: 8 } as const;
 
-/** The size of the position at the end of a response that has the flag `present`. */
-export const POSITION_BYTES = 3 * WORD;
-
-/** What the flag `identity` adds to that size. */
-export const IDENTITY_BYTES = 2 * WORD;
+/** The size of the position, including the identity, at the end of a response that has the flag `present`. */
+export const POSITION_BYTES = 5 * WORD;
 
 /** Type byte of each response. */
 export const RESPONSE_TYPE = {

@@ -16,7 +16,6 @@ const MIN_FILE_BYTES = 2 * WORD;
 const REPLICATION_ENTRY_BYTES = 4 * WORD;
 const IS_LOADING_SNAPSHOT = 1n;
 const HAS_STORED = 2n;
-const BEGINS_TERMS = 4n;
 
 /**
  * @param type the type byte of the header
@@ -75,7 +74,6 @@ function readMetadata(reader: BodyReader): Response {
       ...entry,
       isLoadingSnapshot: (flags & IS_LOADING_SNAPSHOT) !== 0n,
       hasStored: (flags & HAS_STORED) !== 0n,
-      beginsTerms: (flags & BEGINS_TERMS) !== 0n,
     });
   }
   return {

@@ -1,6 +1,7 @@
 /** Responses survive a round trip with any chunking. Invalid bytes cause errors, and memory stays bounded. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { POSITION_FLAG, RESPONSE_TYPE, WORD } from './constants.js';
 import { FrameDecoder, MalformedMessage, type Response } from './index.js';
 import { frame, response, rowsBody, wireValue, type WireValue } from './server-side.fixture.js';
 
@@ -186,6 +187,13 @@ describe('FrameDecoder', () => {
       }),
       { numRuns: 500 },
     );
+  });
+
+  it('rejects a position without the identity of its node', () => {
+    const reply = frame(RESPONSE_TYPE.result, Buffer.alloc(7 * WORD));
+    reply.writeUInt16LE(POSITION_FLAG.present, 6);
+
+    expect(feed(new FrameDecoder(), [reply])).toBe('malformed');
   });
 
   it('rejects a message without a body', () => {

@@ -1,5 +1,5 @@
 /** Splits a byte stream into frames and decodes them, with bounded buffering. */
-import { HEADER_BYTES, IDENTITY_BYTES, POSITION_BYTES, POSITION_FLAG, WORD } from './constants.js';
+import { HEADER_BYTES, POSITION_BYTES, POSITION_FLAG, WORD } from './constants.js';
 import { decodeResponse } from './decode-response.js';
 import { MalformedMessage } from './malformed.js';
 import type { Position, Response } from './messages.js';
@@ -84,7 +84,7 @@ export class FrameDecoder {
       const flags = data.readUInt16LE(offset + 6);
       const start = offset + HEADER_BYTES;
       offset = start + bodyBytes;
-      const end = offset - positionBytes(flags);
+      const end = flags & POSITION_FLAG.present ? offset - POSITION_BYTES : offset;
       if (end <= start) throw new MalformedMessage('a message is too short for its position');
       this.position = end < offset ? readPosition(data, end, flags) : undefined;
       if (flags & POSITION_FLAG.committed) this.commits++;
@@ -104,20 +104,16 @@ export class FrameDecoder {
   }
 }
 
-function positionBytes(flags: number): number {
-  if ((flags & POSITION_FLAG.present) === 0) return 0;
-  return POSITION_BYTES + (flags & POSITION_FLAG.identity ? IDENTITY_BYTES : 0);
-}
-
 /** Reads 48 bits of each term and index, which last for centuries. */
 function readPosition(data: Buffer, offset: number, flags: number): Position {
-  const hasIdentity = (flags & POSITION_FLAG.identity) !== 0;
+  if ((flags & POSITION_FLAG.identity) === 0)
+    throw new MalformedMessage('a position has no node ID, so the node runs a release before 0.7');
   return {
     term: data.readUIntLE(offset, 6),
     index: data.readUIntLE(offset + WORD, 6),
     entryTerm: data.readUIntLE(offset + 2 * WORD, 6),
     isLeader: (flags & POSITION_FLAG.leader) !== 0,
-    nodeId: hasIdentity ? data.readBigUInt64LE(offset + 3 * WORD) : undefined,
-    configurationIndex: hasIdentity ? data.readUIntLE(offset + 4 * WORD, 6) : undefined,
+    nodeId: data.readBigUInt64LE(offset + 3 * WORD),
+    configurationIndex: data.readUIntLE(offset + 4 * WORD, 6),
   };
 }

@@ -16,10 +16,9 @@ export interface Position {
   readonly entryTerm: number;
   /** Whether the node considers itself the leader, and has applied everything that was committed up to its term. */
   readonly isLeader: boolean;
-  /** The engine of version 0.6 reports neither this nor {@link configurationIndex}. */
-  readonly nodeId?: bigint | undefined;
+  readonly nodeId: bigint;
   /** The index of the node's latest configuration, which need not be committed. */
-  readonly configurationIndex?: number | undefined;
+  readonly configurationIndex: number;
 }
 
 /** A client request (dqlite-protocol.md, "Requests"). */
@@ -116,6 +115,4 @@ export interface ReplicationEntry {
    * this is false for a few round trips, and `lagMs` starts at 0.
    */
   readonly hasStored: boolean;
-  /** @internal Whether the leader begins a new term at its start, even if it is the only voter. */
-  readonly beginsTerms?: boolean;
 }

@@ -42,10 +42,7 @@ export interface RoleStep {
  */
 export const LEAVING_WEIGHT = 2n ** 64n - 1n;
 
-/**
- * The weight of a node that should not lead. A witness of version 0.3 declares it too, and transfers leadership to no
- * node that has it.
- */
+/** The weight of a node that should not lead. */
 export const UNFIT_WEIGHT = LEAVING_WEIGHT - 1n;
 
 /** The weight of a fit witness. Members of any release therefore choose it after a fit machine, and before an unfit one. */

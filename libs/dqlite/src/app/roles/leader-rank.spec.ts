@@ -5,8 +5,6 @@ import { betterVoters, rankOf, rankSuccessors } from './leader-rank.js';
 import { members } from './members.fixture.js';
 
 const RUNS = { seed: 1, numRuns: 500 };
-/** What a witness of version 0.3 declares, and the only weight besides that of a leaving node that it skips. */
-const OLD_WITNESS_WEIGHT = 2n ** 64n - 2n;
 const addressOf = (id: number) => `10.0.0.${id}:9000`;
 
 const address = fc.integer({ min: 1, max: 7 }).map(addressOf);
@@ -64,17 +62,13 @@ it('ends at a best voter, without a cycle', async () => {
   await fc.assert(property, RUNS);
 });
 
-it('has no cycle if the members disagree about each other, and one is a witness of version 0.3', async () => {
-  const property = fc.property(clusters, address, (others, preferred) => {
-    const [old] = members(`v8*${OLD_WITNESS_WEIGHT}`);
-    const cluster = [...others, old];
+it('has no cycle if the members disagree about each other', async () => {
+  const property = fc.property(clusters, address, (cluster, preferred) => {
     const last = settle(cluster, (leader) => {
-      if (leader === old)
-        return rankSuccessors(cluster, old.id).find((it) => it.weight !== OLD_WITNESS_WEIGHT);
       const seen = { preferred, unfit: leader.unfit.filter((it) => it !== leader.address) };
       return betterVoters(cluster, leader, seen)[0];
     });
-    expect(last).not.toBe(old);
+    expect(cluster).toContain(last);
   });
   await fc.assert(property, RUNS);
 });

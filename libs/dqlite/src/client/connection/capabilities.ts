@@ -1,6 +1,6 @@
 /**
  * What the server of one connection supports, and which workarounds it needs (dqlite-protocol.md, "Server versions").
- * Go members and earlier releases can lead with an unpatched libdqlite.
+ * A Go member can lead with an unpatched libdqlite.
  */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS } from '../../wire/index.js';
@@ -9,9 +9,6 @@ import type { Statement } from '../../sql/statement.js';
 import type { Channel } from './channel.js';
 import { requestOne, requestRows } from './exchanges.js';
 import { hasRows } from './server-failure.js';
-
-/** The version of the pinned engine's extensions that has added request chains and exact ids. */
-export const CHAINS_VERSION = 2;
 
 /** SQLite's own limit. */
 const SQLITE_MAX_PARAMETERS = 32_766;
@@ -26,12 +23,11 @@ const WRITE_WITH_ROWS = encodeRequest({
 });
 
 export class Capabilities {
-  /** Whether the server is known to be the pinned engine. Any other server gets every probe and workaround. */
+  /**
+   * Whether the server is known to be the pinned engine, which has the write queue, request chains and exact insert ids.
+   * Any other server gets every probe and workaround.
+   */
   isPinned = false;
-  /** Whether the server can skip the rest of a pipelined sequence. */
-  hasChains = false;
-  /** Whether the server reports an id only for a statement that has added a row. */
-  hasExactIds = false;
   readonly #channel: Channel;
   #maxParameters: number | undefined;
   #hasReturning: boolean | undefined;

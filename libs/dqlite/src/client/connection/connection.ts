@@ -241,7 +241,7 @@ export class DqliteConnection {
 
   /** @internal Whether a statement can be confirmed after it has run, because {@link hasCommittedSince} is exact. */
   get reportsCommits(): boolean {
-    return this.leaderTerm !== undefined && this.position?.nodeId !== undefined;
+    return this.leaderTerm !== undefined;
   }
 
   /** @internal Whether a request that was sent after `progress` has committed a Raft entry. */
@@ -387,7 +387,6 @@ export class DqliteConnection {
     const session = new SqlSession(this.#channel, this.#schema, this.#preparedStatements);
     // Only the pinned engine reports positions, which a local connection requires.
     session.server.isPinned = this.#isLocal;
-    session.server.hasChains = this.#isLocal;
     await session.warmUp(deadline);
     this.#session = session;
   }

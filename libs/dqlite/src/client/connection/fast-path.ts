@@ -85,7 +85,7 @@ export class FastPath {
       retry,
     );
     sendForOne(this.#parts.channel, 'result', frame, 'durable', deadline, {
-      done: (result) => done(withOwnId(statement, result, this.#parts.server.hasExactIds)),
+      done: (result) => done(withOwnId(statement, result, this.#parts.server.isPinned)),
       failed,
     });
     return true;

@@ -53,7 +53,7 @@ const TRANSACTION_STATE_UNKNOWN = 'the node did not confirm that its transaction
 
 /**
  * The requests of one or more callers. A caller's statements form a chain, which stops at its first error or missed
- * expectation. If the server supports chains, all requests take one round trip. Otherwise the client waits for the
+ * expectation. On the pinned engine, all requests take one round trip. Otherwise the client waits for the
  * outcome of each statement before it sends the same caller's next one.
  *
  * Writes need an open transaction. An error can abort it (`ON CONFLICT ROLLBACK`, a trigger, a full disk), so a BEGIN
@@ -65,16 +65,14 @@ export class Pipeline {
   readonly #channel: Channel;
   readonly #effect: Effect;
   readonly #requests: Request[] = [];
-  readonly #usesChains: boolean;
-  readonly #hasExactIds: boolean;
+  readonly #isPinned: boolean;
   #needsGuard = false;
   /** Whether the last BEGIN showed that a transaction is open. If not, the next write may have autocommitted. */
   #isOpen = true;
 
   constructor(channel: Channel, server: Capabilities, effect: Effect = 'transaction') {
     this.#channel = channel;
-    this.#usesChains = server.hasChains;
-    this.#hasExactIds = server.hasExactIds;
+    this.#isPinned = server.isPinned;
     this.#effect = effect;
   }
 
@@ -102,7 +100,7 @@ export class Pipeline {
     const counter = new RowCounter();
     if (steps.some(({ needsRefresh }) => needsRefresh)) this.#require(REFRESH_SCHEMA);
     if (this.#needsGuard && steps.some(({ statement }) => statement.writes)) this.#guard();
-    const isChain = this.#usesChains && (steps.length > 1 || undo !== undefined);
+    const isChain = this.#isPinned && (steps.length > 1 || undo !== undefined);
     // Whether the server knows if the previous statement has failed.
     let serverKnows = true;
     for (const [at, step] of steps.entries()) {
@@ -222,7 +220,7 @@ export class Pipeline {
       return this.#close(new DqliteError('OUTCOME_UNKNOWN', { address, reason }));
     }
     if (response.type === 'result' && !statement.useQuery) {
-      return { columns: [], rows: [], ...withOwnId(statement, response, this.#hasExactIds) };
+      return { columns: [], rows: [], ...withOwnId(statement, response, this.#isPinned) };
     }
     if (response.type === 'rows' && statement.useQuery) {
       const { columns, rows } = withWrittenNames(statement, response);

@@ -8,7 +8,7 @@ import { Deadline } from '../deadline.js';
 import { withWrittenNames } from '../../sql/quoted-names.js';
 import { classify, type Statement } from '../../sql/statement.js';
 import { BriefTransactions } from './brief-transaction.js';
-import { Capabilities, CHAINS_VERSION } from './capabilities.js';
+import { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { CheckedStatements } from './checked-statements.js';
 import type { QueryResult } from './exchanges.js';
@@ -76,7 +76,7 @@ export class SqlSession {
     this.#channel = channel;
     this.server = new Capabilities(channel);
     this.#frames = new StatementFrames(channel, this.server, schema, preparedStatements);
-    this.#queue = new WriteQueue(channel);
+    this.#queue = new WriteQueue(channel, this.server);
     this.#runner = new StatementRunner(
       channel,
       this.server,
@@ -170,12 +170,8 @@ export class SqlSession {
 
   /** Finds out whether the server is the pinned engine, which alone has the extensions. */
   async enableExtensions(deadline: Deadline, maxRetainedPages?: number): Promise<void> {
-    const [row] = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows;
-    this.#queue.isEnabled = row !== undefined;
-    this.server.isPinned = this.#queue.isEnabled;
-    this.server.hasChains = Number(row?.[0]) >= CHAINS_VERSION;
-    this.server.hasExactIds = this.server.hasChains;
-    if (this.#queue.isEnabled && maxRetainedPages !== undefined) {
+    this.server.isPinned = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows.length > 0;
+    if (this.server.isPinned && maxRetainedPages !== undefined) {
       const pragma = classify(`PRAGMA microcluster_max_retained_pages=${maxRetainedPages}`);
       await this.#runner.command(pragma, [], deadline);
       this.#runner.clearTaint();

@@ -93,7 +93,7 @@ export class StatementRunner {
       this.succeeded(statement);
       // Report the numbers only for a write. After any other statement, they belong to an earlier write.
       if (statement.kind !== 'write') return NO_RESULT;
-      return withOwnId(statement, result, this.server.hasExactIds);
+      return withOwnId(statement, result, this.server.isPinned);
     } catch (error) {
       if (isStatementMissing(error)) {
         this.frames.clearCache();

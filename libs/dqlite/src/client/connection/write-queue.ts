@@ -7,6 +7,7 @@ import { isDqliteError, toError } from '../../errors/index.js';
 import { BEGIN_FLAG, encodeRequest } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../../sql/statement.js';
+import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestOne } from './exchanges.js';
 
@@ -29,25 +30,22 @@ export const EXCLUSIVE_GRANT: Grant = { isShared: false, isProvisional: false };
  */
 export const CHECK_AFTER_MS = 1000;
 
-/** Returns the version of the extensions. Other builds of libdqlite return no row for it. */
+/** Only the pinned engine returns a row for it. */
 export const ENABLE_EXTENSIONS = classify('PRAGMA microcluster_extensions');
 
 /** The cheapest request: it runs no SQL. */
 const CONFIRMATION = encodeRequest({ type: 'leader', schema: 0 });
 
 export class WriteQueue {
-  /** Whether the server has accepted {@link ENABLE_EXTENSIONS}. */
-  isEnabled = false;
-  readonly #channel: Channel;
-
-  constructor(channel: Channel) {
-    this.#channel = channel;
-  }
+  constructor(
+    private readonly channel: Channel,
+    private readonly server: Capabilities,
+  ) {}
 
   /** Whether a statement outside a transaction has failed only because it needs a transaction to wait in the queue. */
   needsTransaction({ writes, kind }: Statement, error: unknown): boolean {
     const isControl = kind === 'begin' || kind === 'commit';
-    return this.isEnabled && writes && !isControl && isDqliteError(error, 'BUSY');
+    return this.server.isPinned && writes && !isControl && isDqliteError(error, 'BUSY');
   }
 
   /**
@@ -58,12 +56,12 @@ export class WriteQueue {
    */
   async confirm(rowsAffected: number, sentAt: number, deadline: Deadline): Promise<void> {
     if ((flagsOf(rowsAffected) & BEGIN_FLAG.waited) === 0) return;
-    if (performance.now() - sentAt < CHECK_AFTER_MS) return this.#channel.notify(CONFIRMATION);
+    if (performance.now() - sentAt < CHECK_AFTER_MS) return this.channel.notify(CONFIRMATION);
     // If this process was paused, the leader has closed the connection. BEGIN can still be retried, unlike a callback.
-    await requestOne(this.#channel, 'server', CONFIRMATION, 'none', deadline).catch(
+    await requestOne(this.channel, 'server', CONFIRMATION, 'none', deadline).catch(
       (error: unknown) => {
         // Close the connection, because the transaction is open on the server, but the caller will not end it.
-        this.#channel.destroy(toError(error));
+        this.channel.destroy(toError(error));
         throw error;
       },
     );

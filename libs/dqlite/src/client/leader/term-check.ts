@@ -42,7 +42,7 @@ export class TermCheck {
   readonly #waiters = new Set<Waiter>();
   #lastTicket: Ticket = 0;
   /** The leader's configuration that was fetched last. `key` identifies its content. */
-  #current: { quorum: Quorum; index: number | undefined; key: string } | undefined;
+  #current: { quorum: Quorum; index: number; key: string } | undefined;
   #isScheduled = false;
   #timer: NodeJS.Timeout | undefined;
   #onIdle: (() => void) | undefined;
@@ -94,7 +94,6 @@ export class TermCheck {
     // Without a position, the server is an unpatched libdqlite, or it is still applying the entries of earlier terms.
     if (connection.leaderTerm === undefined) return this.#barrier.pass(connection, deadline);
     this.askEarly(ticket);
-    if (!connection.reportsCommits) return this.#fetchAndWait(ticket, connection, deadline);
     // The response has the leader's term and the index of its configuration.
     await connection.leader(remainderOf(deadline));
     return this.confirm(ticket, connection, deadline);
@@ -231,7 +230,7 @@ export class TermCheck {
     if (deadline.isOver) return waiter.reject(deadline.error(CONFIRMING));
     if (outlook === 'deposed') return waiter.reject(leadershipLost(quorum.leader));
     if (outlook === 'available' || waiter.isCommitting) return;
-    // The leader may reach voters that this member cannot, or that report no ID.
+    // The leader may reach voters that this member cannot.
     waiter.isCommitting = true;
     const leader = { address: quorum.leader, leaderTerm: quorum.term };
     this.#barrier.pass(leader, deadline).then(waiter.resolve, (error: unknown) => {

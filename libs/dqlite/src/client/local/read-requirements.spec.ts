@@ -3,7 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { confirmedLeader, type NodeReport } from './position-poll.js';
 import { ReadRequirements } from './read-requirements.js';
 
-const at = (index: number, term = 1) => ({ term, index, entryTerm: term, isLeader: true });
+const at = (index: number, term = 1) => ({
+  term,
+  index,
+  entryTerm: term,
+  isLeader: true,
+  nodeId: 1n,
+  configurationIndex: 1,
+});
 
 describe('ReadRequirements', () => {
   it('covers every observation, invalidation and bound', async () => {

@@ -12,7 +12,14 @@ const MAX_CONFIRMATIONS = 16;
 
 export class ReadRequirements {
   /** Covers everything that this member has acknowledged, or read at the `local` level. */
-  #observed: Position = { term: 0, index: 0, entryTerm: 0, isLeader: false };
+  #observed: Position = {
+    term: 0,
+    index: 0,
+    entryTerm: 0,
+    isLeader: false,
+    nodeId: 0n,
+    configurationIndex: 0,
+  };
   /** Oldest first. An older one asks less of the copy, so it is kept until the copy has reached a newer one. */
   #confirmations: Confirmation[] = [];
   #invalidatedAt = -Infinity;

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { duplexPair, type Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { POSITION_BYTES, POSITION_FLAG } from '../../wire/constants.js';
+import { POSITION_FLAG, WORD } from '../../wire/constants.js';
 import { frame, response, wireValue } from '../../wire/server-side.fixture.js';
 import { encodeStopNotice } from '../../wire/stop-notice.js';
 import { Connections } from './connections.js';
@@ -16,8 +16,8 @@ const NOTICE = encodeStopNotice();
 
 function rowsWithPosition(done: boolean): Buffer {
   const rows = response.rows(['a'], [[wireValue.integer(1n)]], done);
-  const whole = frame(rows[4], Buffer.concat([rows.subarray(8), Buffer.alloc(POSITION_BYTES)]));
-  whole.writeUInt16LE(POSITION_FLAG.present, 6);
+  const whole = frame(rows[4], Buffer.concat([rows.subarray(8), Buffer.alloc(5 * WORD)]));
+  whole.writeUInt16LE(POSITION_FLAG.present | POSITION_FLAG.identity, 6);
   return whole;
 }
 
