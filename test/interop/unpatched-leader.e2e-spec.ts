@@ -13,6 +13,10 @@ import { DqliteClient, LeaderConnector } from '../../libs/dqlite/src/client/inde
 import { BOOTSTRAP_ID } from '../../libs/dqlite/src/native/node-id.js';
 import { DqliteProcess } from '../../libs/dqlite/src/process/dqlite-process.js';
 import { dialTcp } from '../../libs/dqlite/src/transport/dial.js';
+import {
+  expectManyParameters,
+  PARAMETER_COUNTS,
+} from '../../libs/dqlite/test/engine/many-parameters.fixture.js';
 import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
 import { upstreamLibrary } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
 import {
@@ -21,17 +25,16 @@ import {
   type RegisterOperation,
 } from '../faults/checkers/register.js';
 import { freeAddresses } from '../support/addresses.js';
-import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
 import { REPOSITORY } from '../support/programs.js';
 
 const NETWORK_LATENCY_MS = 200;
 const WAIT_MS = 60_000;
-/** More than the 255 that libdqlite 1.11 accepts. */
-const MANY = Array.from({ length: 300 }, (_, at) => at);
 
 /** Starts two voters. The unpatched one leads. */
-async function mixedCluster(library: string) {
+async function mixedCluster() {
+  const library = join(await upstreamLibrary(REPOSITORY), 'lib/libdqlite.so.0');
   const [first = '', second = ''] = await freeAddresses(2);
   const unpatched = { id: BOOTSTRAP_ID, address: first, role: 'voter' } as const;
   const pinned = { id: 2n, address: second, role: 'voter' } as const;
@@ -77,18 +80,9 @@ async function mixedCluster(library: string) {
   return { unpatched, pinned, host, reader, other, requests, transferTo };
 }
 
-describe.runIf(isDebian).each([
-  {
-    name: "upstream's libdqlite",
-    file: async () => join(await upstreamLibrary(REPOSITORY), 'lib/libdqlite.so.0'),
-    manyParameters: [[1]],
-  },
-  { name: 'libdqlite 1.11', file: debian12LibraryFile, manyParameters: 'TOO_MANY_PARAMETERS' },
-])('with $name', ({ file, manyParameters }) => {
+describe.runIf(isDebian)("with upstream's libdqlite", () => {
   it('the client applies its workarounds only while the unpatched node leads', async () => {
-    const { unpatched, pinned, reader, other, requests, transferTo } = await mixedCluster(
-      await file(),
-    );
+    const { unpatched, pinned, reader, other, requests, transferTo } = await mixedCluster();
 
     for (const leader of [unpatched, pinned, unpatched]) {
       await transferTo(leader);
@@ -97,18 +91,27 @@ describe.runIf(isDebian).each([
       expect(await requests.during(() => reader.query(STAR, [], { consistency: 'leader' }))).toBe(
         leader === pinned ? 1 : 4,
       );
-      const outcome = await reader
-        .query(`SELECT 299 IN (${MANY.map(() => '?').join()})`, MANY)
-        .then(
-          ({ rows }) => rows,
-          ({ code }) => code,
-        );
-      expect(outcome).toEqual(leader === pinned ? [[1]] : manyParameters);
     }
   });
 
+  it('statements with many parameters work on every path', async () => {
+    const { unpatched } = await mixedCluster();
+    const servers = () => [unpatched];
+    const client = new DqliteClient({
+      dial: dialTcp,
+      servers,
+      database: 'test',
+      groupCommit: true,
+    });
+    onTestFinished(() => client.close());
+
+    for (const count of PARAMETER_COUNTS) await expectManyParameters(client, count);
+
+    expect(client.stats.localReads).toBe(0);
+  });
+
   it('a default read fails on an unpatched leader without a quorum', async () => {
-    const { host, reader } = await mixedCluster(await file());
+    const { host, reader } = await mixedCluster();
     // The second confirmation stores the same value as the first.
     for (let i = 0; i < 2; i++) await reader.query('SELECT 1');
     // Kill the process, because a graceful stop waits for a voter to replace it.
@@ -122,7 +125,7 @@ describe.runIf(isDebian).each([
   });
 
   it('default reads are linearizable while the leadership moves between both nodes', async () => {
-    const { unpatched, pinned, reader, other, transferTo } = await mixedCluster(await file());
+    const { unpatched, pinned, reader, other, transferTo } = await mixedCluster();
     await other.exec('CREATE TABLE register (value INTEGER)');
     await other.exec('INSERT INTO register VALUES (NULL)');
     const history: RegisterOperation[] = [];

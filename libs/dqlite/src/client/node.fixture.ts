@@ -87,7 +87,7 @@ export async function startCluster(
       await Promise.all(clients.map((client) => client.close()));
       for (const [index, { node }] of nodes.entries()) {
         if (node.state !== 'running') continue;
-        // libdqlite 1.11 aborts if it stops while it responds to a closed client (dqlite-protocol.md, rule 13). It has
+        // libdqlite can abort if it stops while it responds to a closed client (dqlite-protocol.md, rule 13). It has
         // processed those requests when it responds on a later connection.
         const later = await connect(index);
         await later.leader().finally(() => later.close());

@@ -1,6 +1,5 @@
 /** The client's rules (dqlite-protocol.md, "Rules"), on a real node, which must survive each test. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isDqliteError } from '../errors/index.js';
 import type { DqliteClient } from './index.js';
 import { startCluster, type TestCluster } from './node.fixture.js';
 
@@ -137,32 +136,15 @@ describe('rule 5: unsafe statements', () => {
 });
 
 describe('rule 6: parameters', () => {
-  it.each([256, 257, 300, 512])(
-    '%i of them work, or fail clearly and write nothing',
-    async (count) => {
-      await client.exec('CREATE TABLE IF NOT EXISTS p (a)');
-      const values = Array.from({ length: count }, (_, i) => i + 1);
-      const sql = `INSERT INTO p VALUES ${values.map(() => '(?)').join(',')}`;
+  it('are rejected beyond the limit of SQLite', async () => {
+    const values = Array.from({ length: 32_767 }, () => 1);
+    const sql = `INSERT INTO t (v) VALUES ${values.map(() => '(?)').join()}`;
 
-      const outcome = await client.exec(sql, values).then(
-        ({ rowsAffected }) => rowsAffected,
-        (error: unknown) => (isDqliteError(error) ? error.code : error),
-      );
-
-      const { rows } = await client.query('SELECT count(*), count(a) FROM p');
-      await client.exec('DELETE FROM p');
-      expect([
-        { outcome: count, rows: [[count, count]] },
-        { outcome: 'TOO_MANY_PARAMETERS', rows: [[0, 0]] },
-      ]).toContainEqual({ outcome, rows });
-    },
-  );
-
-  it('255 work', async () => {
-    const values = Array.from({ length: 255 }, (_, i) => i);
-    const { rows } = await client.query(`SELECT ${values.map(() => '?').join('+')}`, values);
-
-    expect(rows).toEqual([[(254 * 255) / 2]]);
+    await expect(client.exec(sql, values)).rejects.toMatchObject({ code: 'TOO_MANY_PARAMETERS' });
+    await expect(client.batch([{ sql, parameters: values }])).rejects.toMatchObject({
+      code: 'TOO_MANY_PARAMETERS',
+      statementIndex: 0,
+    });
   });
 
   it.each([[[]], [[1, 2, 3]]])('%j are rejected if two are expected', async (values) => {

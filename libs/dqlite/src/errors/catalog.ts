@@ -148,7 +148,7 @@ export const DQLITE_ERRORS = {
     'The statement has {count} parameters, but the server at {address} accepts at most {limit}',
     'none',
     'not-executed',
-    'split the statement, or install the pinned engine (the package @microcluster/engine-linux-<arch>) on every member',
+    'split the statement',
   ),
   COLUMN_HEADER_TOO_LARGE: entry(
     'The column names of the result take more than 4,080 bytes, which dqlite cannot send',

@@ -30,7 +30,7 @@ describe('the pinned engine', () => {
     const open = encodeRequest({ type: 'open', name: 'test' });
     await requestOne(channel, 'database', open, 'none', deadline);
     for (const sql of statements) {
-      const frame = encodeRequest({ type: 'exec-sql', sql, parameters: [], schema: 0 });
+      const frame = encodeRequest({ type: 'exec-sql', sql, parameters: [] });
       await requestOne(channel, 'result', frame, 'durable', deadline);
     }
   }

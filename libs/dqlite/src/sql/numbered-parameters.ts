@@ -1,6 +1,9 @@
 /** Numbers the placeholders of a statement as SQLite does, and converts those of PostgreSQL. */
 import { tokens, type Token } from './sql-tokens.js';
 
+/** The number of parameters that every build of SQLite binds in one statement. */
+export const MAX_PARAMETERS = 32_766;
+
 /** SQLite reads the cast in `$1::int` as part of the name. */
 const NUMBERED = /^[?$](\d+)(?:$|::)/;
 

@@ -78,8 +78,5 @@ export const VALUE_TYPE = {
 export const ROWS_DONE_HALF = 0xffffffff;
 export const ROWS_MORE_HALF = 0xeeeeeeee;
 
-/** The maximum number of parameters in the old tuple format (schema 0), whose count is one byte. */
-export const MAX_NARROW_PARAMETERS = 255;
-
 /** Roles by their number on the wire and in a node's files. */
 export const ROLES: readonly NodeRole[] = ['voter', 'stand-by', 'spare'];

@@ -58,10 +58,7 @@ export function decodeResponse(type: number, body: Buffer, rows: RowsDecoder): R
 
 function readStatement(reader: BodyReader): Response {
   reader.uint32(); // The database, always 0.
-  const id = reader.uint32();
-  const parameterCount = reader.count();
-  const tailOffset = reader.remaining >= WORD ? reader.count() : undefined;
-  return { type: 'statement', id, parameterCount, tailOffset };
+  return { type: 'statement', id: reader.uint32(), parameterCount: reader.count() };
 }
 
 function readMetadata(reader: BodyReader): Response {

@@ -2,8 +2,7 @@
 import { DqliteError } from '../errors/index.js';
 import { StoredReal, StoredText, type SqlParameter } from '../values.js';
 import { padded } from './body-reader.js';
-import { MAX_NARROW_PARAMETERS, VALUE_TYPE, WORD } from './constants.js';
-import type { TupleSchema } from './messages.js';
+import { VALUE_TYPE, WORD } from './constants.js';
 import { formatTimestamp } from './timestamps.js';
 
 const INT64_MIN = -(2n ** 63n);
@@ -12,8 +11,15 @@ const TWO_TO_32 = 0x1_0000_0000;
 
 const HAS_NUL = 'it contains a NUL; send it as bytes';
 
-/** The size of the count that precedes the type codes. */
+/** The format of a tuple. It decides the size of the count that precedes the type codes. */
+export type TupleSchema = 0 | 1;
+
 const COUNT_BYTES = { 0: 1, 1: 4 } as const;
+
+/** The smallest format that can hold the count. In a smaller one, it would wrap around (dqlite-protocol.md, rule 6). */
+export function schemaFor(parameters: readonly SqlParameter[]): TupleSchema {
+  return parameters.length > 0xff ? 1 : 0;
+}
 
 /**
  * The number of bytes that {@link writeParameters} will write. Without parameters, no tuple is written.
@@ -23,9 +29,6 @@ const COUNT_BYTES = { 0: 1, 1: 4 } as const;
 export function parametersSize(parameters: readonly SqlParameter[], schema: TupleSchema): number {
   const count = parameters.length;
   if (count === 0) return 0;
-  if (schema === 0 && count > MAX_NARROW_PARAMETERS) {
-    throw new RangeError(`${count} parameters do not fit a tuple of the old format`);
-  }
   let size = padded(COUNT_BYTES[schema] + count);
   for (let i = 0; i < count; i++) size += valueSize(parameters[i], i + 1);
   return size;

@@ -24,35 +24,20 @@ const parameter: fc.Arbitrary<SqlParameter> = fc.oneof(
   date,
   fc.uint8Array().map((bytes) => Buffer.from(bytes)),
 );
-const parameters = fc.oneof(
-  fc.record({ schema: fc.constant<0>(0), parameters: fc.array(parameter, { maxLength: 255 }) }),
-  fc.record({
-    schema: fc.constant<1>(1),
-    parameters: fc.array(parameter, { maxLength: 700, size: 'large' }),
-  }),
-);
+const parameters = fc.array(parameter, { maxLength: 300, size: 'max' });
 
 const request: fc.Arbitrary<Request> = fc.oneof(
-  fc.record({ type: fc.constant('leader' as const), schema: fc.constantFrom<0 | 1>(0, 1) }),
   fc.record({
     type: fc.constantFrom('client' as const, 'remove' as const, 'transfer' as const),
     id,
   }),
   fc.record({ type: fc.constantFrom('open' as const, 'dump' as const), name: text }),
-  fc.record({
-    type: fc.constant('prepare' as const),
-    sql: text,
-    schema: fc.constantFrom<0 | 1>(0, 1),
-  }),
-  fc
-    .tuple(fc.constantFrom('exec' as const, 'query' as const), number32, parameters)
-    .map(([type, statement, rest]) => ({ type, statement, ...rest })),
-  fc
-    .tuple(fc.constantFrom('exec-sql' as const, 'query-sql' as const), text, parameters)
-    .map(([type, sql, rest]) => ({ type, sql, ...rest })),
+  fc.record({ type: fc.constant('prepare' as const), sql: text }),
+  fc.record({ type: fc.constantFrom('exec', 'query'), statement: number32, parameters }),
+  fc.record({ type: fc.constantFrom('exec-sql', 'query-sql'), sql: text, parameters }),
   fc.record({ type: fc.constant('finalize' as const), statement: number32 }),
   fc.record({
-    type: fc.constantFrom('interrupt' as const, 'describe' as const, 'cluster' as const),
+    type: fc.constantFrom('leader' as const, 'describe' as const, 'cluster' as const),
   }),
   fc.record({ type: fc.constant('add' as const), id, address: text }),
   fc.record({
@@ -94,7 +79,6 @@ describe('encodeRequest', () => {
       type: 'exec-sql',
       sql: 'x',
       parameters: [1, 'abc', null],
-      schema: 0,
     });
 
     expect(bytes.toString('hex')).toBe(
@@ -111,7 +95,7 @@ describe('encodeRequest', () => {
   });
 
   it('sends no tuple without parameters', () => {
-    const bytes = encodeRequest({ type: 'query', statement: 7, parameters: [], schema: 0 });
+    const bytes = encodeRequest({ type: 'query', statement: 7, parameters: [] });
 
     expect(bytes.toString('hex')).toBe('01000000060000000000000007000000');
   });
@@ -128,23 +112,13 @@ describe('encodeRequest', () => {
     const values: unknown[] = [1, value];
     // Callers without types can pass anything.
     const encode = (): Buffer =>
-      Reflect.apply(encodeRequest, undefined, [
-        { type: 'exec-sql', sql: 'x', parameters: values, schema: 0 },
-      ]);
+      Reflect.apply(encodeRequest, undefined, [{ type: 'exec-sql', sql: 'x', parameters: values }]);
 
     expect(encode).toThrow(
       expect.objectContaining({
         code: 'INVALID_PARAMETER',
         message: expect.stringContaining('Parameter 2'),
       }),
-    );
-  });
-
-  it('never lets a count wrap around in the old format (rule 6)', () => {
-    const parameters = Array.from({ length: 256 }, () => 1);
-
-    expect(() => encodeRequest({ type: 'exec-sql', sql: 'x', parameters, schema: 0 })).toThrow(
-      /256 parameters/,
     );
   });
 });

@@ -8,8 +8,13 @@ import {
   ROLES,
   WORD,
 } from './constants.js';
-import { parametersSize, writeParameters } from './encode-parameters.js';
-import type { Position, Request, TupleSchema } from './messages.js';
+import {
+  parametersSize,
+  schemaFor,
+  type TupleSchema,
+  writeParameters,
+} from './encode-parameters.js';
+import type { Position, Request } from './messages.js';
 
 /** The first word of a connection. */
 export function encodeHandshake(): Buffer {
@@ -27,7 +32,8 @@ export function encodeRequest(request: Request): Buffer {
   switch (request.type) {
     case 'exec':
     case 'query': {
-      const { parameters, schema } = request;
+      const { parameters } = request;
+      const schema = schemaFor(parameters);
       const frame = allocate(request.type, WORD + parametersSize(parameters, schema), schema);
       frame.writeUInt32LE(request.statement, HEADER_BYTES + 4);
       writeParameters(frame, HEADER_BYTES + WORD, parameters, schema);
@@ -35,7 +41,8 @@ export function encodeRequest(request: Request): Buffer {
     }
     case 'exec-sql':
     case 'query-sql': {
-      const { sql, parameters, schema } = request;
+      const { sql, parameters } = request;
+      const schema = schemaFor(parameters);
       const sqlSize = textSize(sql);
       const size = WORD + sqlSize + parametersSize(parameters, schema);
       const frame = allocate(request.type, size, schema);
@@ -44,7 +51,7 @@ export function encodeRequest(request: Request): Buffer {
       return frame;
     }
     case 'prepare': {
-      const frame = allocate('prepare', WORD + textSize(request.sql), request.schema);
+      const frame = allocate('prepare', WORD + textSize(request.sql));
       frame.write(request.sql, HEADER_BYTES + WORD, 'utf8');
       return frame;
     }
@@ -85,9 +92,7 @@ export function encodeRequest(request: Request): Buffer {
     case 'cluster':
       return words('cluster', 1n); // Format 1: with roles.
     case 'leader':
-      return allocate('leader', WORD, request.schema);
-    case 'interrupt':
-      return allocate('interrupt', WORD);
+      return allocate('leader', WORD);
     case 'describe': {
       if (request.withReplication !== true) return allocate('describe', WORD);
       const frame = allocate('describe', 2 * WORD);

@@ -70,12 +70,10 @@ const sample: fc.Arbitrary<Sample> = fc.oneof(
     bytes: response.result(BigInt(lastInsertId), rowsAffected),
     expected: { type: 'result' as const, lastInsertId, rowsAffected },
   })),
-  fc
-    .tuple(fc.nat(), fc.nat(), fc.option(fc.nat(), { nil: undefined }))
-    .map(([id, parameterCount, tailOffset]) => ({
-      bytes: response.statement(id, parameterCount, tailOffset),
-      expected: { type: 'statement' as const, id, parameterCount, tailOffset },
-    })),
+  fc.tuple(fc.nat(), fc.nat()).map(([id, parameterCount]) => ({
+    bytes: response.statement(id, parameterCount),
+    expected: { type: 'statement' as const, id, parameterCount },
+  })),
   fc
     .array(fc.record({ name: text, content: fc.uint8Array().map((b) => Buffer.from(b)) }))
     .map((files) => ({

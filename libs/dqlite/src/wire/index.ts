@@ -1,5 +1,5 @@
 /** The dqlite wire protocol as a pure codec: no sockets, no clocks. */
-export { BEGIN_FLAG, MAX_NARROW_PARAMETERS, PRIORITY_BIT } from './constants.js';
+export { BEGIN_FLAG, PRIORITY_BIT } from './constants.js';
 export { encodeHandshake, encodePositionRequest, encodeRequest } from './encode-request.js';
 export { parseFailure } from './failure.js';
 export { FrameDecoder } from './frame-decoder.js';
@@ -13,5 +13,4 @@ export type {
   Request,
   Response,
   RowsPart,
-  TupleSchema,
 } from './messages.js';

@@ -1,11 +1,6 @@
 /** Requests and responses as plain values, which the codec encodes and decodes. */
 import type { NodeRole, SqlParameter, SqlValue } from '../values.js';
 
-/**
- * The format of a parameter tuple. The count is one byte in format 0, and 32 bits in format 1 (servers 1.12 and later).
- */
-export type TupleSchema = 0 | 1;
-
 /** How far a node had applied the Raft log when it sent a response. Only the pinned engine reports it. */
 export interface Position {
   /** The node's current term. */
@@ -23,25 +18,21 @@ export interface Position {
 
 /** A client request (dqlite-protocol.md, "Requests"). */
 export type Request =
-  /** `schema: 1` makes it the probe for wide tuples (dqlite-protocol.md, "Server versions"). */
-  | { readonly type: 'leader'; readonly schema?: TupleSchema }
+  | { readonly type: 'leader' }
   | { readonly type: 'client'; readonly id: bigint }
   | { readonly type: 'open'; readonly name: string; readonly isLocal?: boolean }
-  | { readonly type: 'prepare'; readonly sql: string; readonly schema?: TupleSchema }
+  | { readonly type: 'prepare'; readonly sql: string }
   | {
       readonly type: 'exec' | 'query';
       readonly statement: number;
       readonly parameters: readonly SqlParameter[];
-      readonly schema: TupleSchema;
     }
   | {
       readonly type: 'exec-sql' | 'query-sql';
       readonly sql: string;
       readonly parameters: readonly SqlParameter[];
-      readonly schema: TupleSchema;
     }
   | { readonly type: 'finalize'; readonly statement: number }
-  | { readonly type: 'interrupt' }
   | { readonly type: 'add'; readonly id: bigint; readonly address: string }
   | { readonly type: 'assign'; readonly id: bigint; readonly role: NodeRole }
   | { readonly type: 'remove'; readonly id: bigint }
@@ -80,13 +71,7 @@ export type Response =
   | { readonly type: 'welcome'; readonly heartbeatMs: bigint }
   | { readonly type: 'servers'; readonly servers: readonly ServerEntry[] }
   | { readonly type: 'database'; readonly id: number }
-  | {
-      readonly type: 'statement';
-      readonly id: number;
-      readonly parameterCount: number;
-      /** The number of bytes of SQL that were consumed. Only servers 1.15 and later report it. */
-      readonly tailOffset: number | undefined;
-    }
+  | { readonly type: 'statement'; readonly id: number; readonly parameterCount: number }
   | {
       readonly type: 'result';
       readonly lastInsertId: number | bigint;

@@ -105,12 +105,10 @@ export const response = {
       ]),
     ),
   database: (): Buffer => frame(RESPONSE_TYPE.database, word(0n)),
-  statement: (id: number, parameters: number, tail?: number): Buffer => {
+  statement: (id: number, parameters: number): Buffer => {
     const head = Buffer.alloc(8);
     head.writeUInt32LE(id, 4);
-    const rest = tail === undefined ? [] : [word(BigInt(tail))];
-    const body = Buffer.concat([head, word(BigInt(parameters)), ...rest]);
-    return frame(RESPONSE_TYPE.statement, body);
+    return frame(RESPONSE_TYPE.statement, Buffer.concat([head, word(BigInt(parameters))]));
   },
   result: (lastInsertId: bigint, rowsAffected: number): Buffer =>
     frame(RESPONSE_TYPE.result, Buffer.concat([word(lastInsertId), word(BigInt(rowsAffected))])),
@@ -136,7 +134,7 @@ export const response = {
     ),
 };
 
-/** A column header and rows without the end marker. An old server also sends this before a failure. */
+/** A column header and rows without the end marker. A server can also send this before a failure. */
 export function rowsBody(
   columns: readonly string[],
   rows: readonly (readonly WireValue[])[],
@@ -194,7 +192,7 @@ export function readRequest(bytes: Buffer): Request & { readonly frameBytes: num
     case 'leader':
       // An unpatched server ignores the request for positions that may follow.
       at = body.length;
-      return finish({ type, schema });
+      return finish({ type });
     case 'client':
     case 'remove':
     case 'transfer':
@@ -207,23 +205,22 @@ export function readRequest(bytes: Buffer): Request & { readonly frameBytes: num
     }
     case 'prepare':
       u64();
-      return finish({ type, sql: string(), schema });
+      return finish({ type, sql: string() });
     case 'exec':
     case 'query': {
       u32();
       const statement = u32();
-      return finish({ type, statement, parameters: parameters(), schema });
+      return finish({ type, statement, parameters: parameters() });
     }
     case 'exec-sql':
     case 'query-sql': {
       u64();
       const sql = string();
-      return finish({ type, sql, parameters: parameters(), schema });
+      return finish({ type, sql, parameters: parameters() });
     }
     case 'finalize':
       u32();
       return finish({ type, statement: u32() });
-    case 'interrupt':
     case 'describe':
     case 'cluster':
       u64();

@@ -89,6 +89,6 @@ export class CommitMarkers {
 
 function write(statement: Statement, parameters: readonly SqlParameter[] = []): PreparedWrite {
   const { sql } = statement;
-  const frame = encodeRequest({ type: 'exec-sql', sql, parameters, schema: 0 });
+  const frame = encodeRequest({ type: 'exec-sql', sql, parameters });
   return [{ statement, parameters, frame }];
 }

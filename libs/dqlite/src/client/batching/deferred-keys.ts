@@ -19,7 +19,7 @@ export const FIND_DEFERRED_KEY: PreparedWrite = [
   {
     statement: classify(sql),
     parameters: [],
-    frame: encodeRequest({ type: 'query-sql', sql, parameters: [], schema: 0 }),
+    frame: encodeRequest({ type: 'query-sql', sql, parameters: [] }),
   },
 ];
 

@@ -2,24 +2,25 @@
  * What the server of one connection supports, and which workarounds it needs (dqlite-protocol.md, "Server versions").
  * A Go member can lead with an unpatched libdqlite.
  */
-import { DqliteError, isDqliteError } from '../../errors/index.js';
-import { encodeRequest, MAX_NARROW_PARAMETERS } from '../../wire/index.js';
+import { DqliteError } from '../../errors/index.js';
+import { encodeRequest } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
 import type { Statement } from '../../sql/statement.js';
 import type { Channel } from './channel.js';
-import { requestOne, requestRows } from './exchanges.js';
+import { requestRows } from './exchanges.js';
 import { hasRows } from './server-failure.js';
 
-/** SQLite's own limit. */
-const SQLITE_MAX_PARAMETERS = 32_766;
-const PARSE_FAILURE = 1005;
+/**
+ * A prepared statement keeps about 200 bytes of the server's memory for each parameter. Long lists vary in length, so
+ * they would fill the cache of each connection with large statements.
+ */
+const MAX_PREPARED_PARAMETERS = 255;
 
 /** Counts as a write and returns rows, like a statement with RETURNING, but has no effect. */
 const WRITE_WITH_ROWS = encodeRequest({
   type: 'query-sql',
   sql: 'EXPLAIN BEGIN IMMEDIATE',
   parameters: [],
-  schema: 0,
 });
 
 export class Capabilities {
@@ -29,7 +30,6 @@ export class Capabilities {
    */
   isPinned = false;
   readonly #channel: Channel;
-  #maxParameters: number | undefined;
   #hasReturning: boolean | undefined;
 
   constructor(channel: Channel) {
@@ -42,21 +42,8 @@ export class Capabilities {
   }
 
   canPrepare(statement: Statement): boolean {
+    if (statement.parameterCount > MAX_PREPARED_PARAMETERS) return false;
     return statement.preparable || (statement.followsSchema && !this.needsRefresh(statement));
-  }
-
-  /** The number of parameters that the server is known to accept in a statement. */
-  get confirmedParameters(): number {
-    return this.isPinned ? SQLITE_MAX_PARAMETERS : (this.#maxParameters ?? MAX_NARROW_PARAMETERS);
-  }
-
-  /** Throws if the server does not accept this many parameters. */
-  async requireParameters(count: number, deadline: Deadline): Promise<void> {
-    if (count <= this.confirmedParameters) return;
-    this.#maxParameters ??= await probeMaxParameters(this.#channel, deadline);
-    if (count <= this.#maxParameters) return;
-    const { address } = this.#channel;
-    throw new DqliteError('TOO_MANY_PARAMETERS', { count, address, limit: this.#maxParameters });
   }
 
   /** Whether the server is known to support RETURNING. */
@@ -79,23 +66,8 @@ export class Capabilities {
 }
 
 /**
- * An old server ignores the schema byte of this request, and a new one (1.12 and later) rejects it. The request is
- * harmless on both.
- */
-async function probeMaxParameters(channel: Channel, deadline: Deadline): Promise<number> {
-  try {
-    const probe = encodeRequest({ type: 'leader', schema: 1 });
-    await requestOne(channel, 'server', probe, 'none', deadline);
-    return MAX_NARROW_PARAMETERS;
-  } catch (error) {
-    if (!isDqliteError(error, 'SQL') || error.sqliteCode !== PARSE_FAILURE) throw error;
-    return SQLITE_MAX_PARAMETERS;
-  }
-}
-
-/**
- * Whether the server sends the rows of a write. Some releases of libdqlite, and libcowsql, run the write and then fail
- * at its first row, which leaves its changes in the open transaction.
+ * Whether the server sends the rows of a write. Up to 1.18.1, libdqlite runs the write and then fails at its first row,
+ * which leaves its changes in the open transaction.
  */
 async function probeReturning(channel: Channel, deadline: Deadline): Promise<boolean> {
   try {

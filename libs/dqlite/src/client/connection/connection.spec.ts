@@ -203,26 +203,6 @@ describe('a connection', () => {
     },
   );
 
-  it('probes the server before it sends more than 255 parameters (rule 6)', async () => {
-    const schemas: number[] = [];
-    await using server = await scriptedServer(
-      openThen((type) => {
-        schemas.push(type);
-        return type === 0
-          ? response.failure(1005n, 'unrecognized schema version')
-          : response.result(1n, 1);
-      }),
-    );
-    const connection = await server.connect();
-    await connection.open('test');
-    const many = Array.from({ length: 300 }, (_, i) => i);
-    const sql = `INSERT INTO t VALUES (${many.map(() => '?').join(',')})`;
-
-    await expect(connection.exec(sql, many)).resolves.toEqual({ lastInsertId: 1, rowsAffected: 1 });
-    expect(schemas).toEqual([0, EXEC_SQL]);
-    connection.close();
-  });
-
   it('rejects with NOT_OPEN before a database is open, and with CLOSED after close()', async () => {
     await using server = await scriptedServer(() => undefined);
     const connection = await server.connect();

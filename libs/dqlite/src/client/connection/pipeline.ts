@@ -262,5 +262,5 @@ function linkOf(step: Step, isFirst: boolean, isContinuation: boolean): ChainLin
 }
 
 export function encodeCommand(sql: string): Buffer {
-  return encodeRequest({ type: 'exec-sql', sql, parameters: [], schema: 0 });
+  return encodeRequest({ type: 'exec-sql', sql, parameters: [] });
 }

@@ -32,7 +32,7 @@ export class SequenceRunner {
     private readonly brief: BriefTransactions,
   ) {}
 
-  /** Encodes the steps, unless one of them needs a check that only {@link prepare} or {@link requireReturning} can make. */
+  /** Encodes the steps, unless {@link prepare} would reject one of them, or it needs {@link requireReturning}. */
   tryEncode(steps: Sequence): EncodedStep[] | undefined {
     const isReady = steps.every(
       ({ statement, parameters }) =>
@@ -42,14 +42,8 @@ export class SequenceRunner {
     return isReady ? this.#encode(steps) : undefined;
   }
 
-  /** Checks, prepares and encodes the steps. Executes nothing. */
+  /** Prepares, checks and encodes the steps. Executes nothing. */
   async prepare(steps: Sequence, deadline: Deadline): Promise<EncodedStep[]> {
-    for (const { statement, parameters, index } of steps) {
-      if (this.frames.accepts(statement, parameters)) continue;
-      await this.frames.check(statement, parameters, deadline).catch((error: unknown) => {
-        throw atStatement(error, index);
-      });
-    }
     const effect = this.transaction.status === 'open' ? 'transaction' : 'none';
     await this.frames.prepareAll(steps, effect, deadline);
     return this.#encode(steps);
@@ -83,6 +77,7 @@ export class SequenceRunner {
   #encode(steps: Sequence): EncodedStep[] {
     return steps.map((step) => {
       try {
+        this.frames.check(step.statement, step.parameters);
         const frame = this.frames.encode(step.statement, step.parameters);
         return { ...step, frame, needsRefresh: this.server.needsRefresh(step.statement) };
       } catch (error) {

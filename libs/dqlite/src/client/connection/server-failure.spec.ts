@@ -8,17 +8,13 @@ const at = '10.0.0.1:9000';
 describe('failureError', () => {
   it.each([
     [10_250, 'not leader', 'durable', 'NOT_LEADER', 'other-node', 'not-executed', true],
-    [8202, 'not leader', 'durable', 'NOT_LEADER', 'other-node', 'not-executed', true],
     [12, 'no database opened', 'none', 'NOT_LEADER', 'other-node', 'not-executed', true],
     [7, 'no more rows available', 'durable', 'NOT_LEADER', 'other-node', 'not-executed', true],
     [10_250, 'not leader', 'transaction', 'NOT_LEADER', 'transaction', 'not-executed', true],
-    [7, 'not an error', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
-    [7, 'not an error', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],
     [9, 'interrupted', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
     [1, 'nonempty statement tail', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
     [7, 'out of memory', 'durable', 'SQL', 'none', 'rejected', false],
     [10_506, 'disk I/O error', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],
-    [8458, 'leadership lost', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],
     [10_506, 'disk I/O error', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
     [
       10_506,

@@ -32,14 +32,14 @@ const LOCAL_READ_ABORTED = 51_210;
 const LOG_FULL = 'the Raft log does not fit on the disk';
 /** From the pinned engine's rejections.c. */
 const GROWTH = /^with (\d+) MiB, the database would need (\d+) MiB of .* they have (\d+) MiB$/;
-const NOT_LEADER = new Set([10250, 8202]);
-const LEADERSHIP_LOST = new Set([10506, 8458]);
+const NOT_LEADER = 10_250;
+const LEADERSHIP_LOST = 10_506;
 
 /** The server no longer has a prepared statement, but the connection is still usable. */
 export const NO_STATEMENT = 'no statement with the given id';
 
 const SQLITE_ERROR = 1;
-/** How servers report that a statement sent with EXEC returned rows: 1.11 by this code, 1.18 by the message below. */
+/** How servers report that a statement sent with EXEC returned rows: 1.17 by this code, 1.18.7 by the message below. */
 const SQLITE_ROW = 100;
 const ROWS_YIELDED = 'rows yielded when none expected for EXEC request';
 
@@ -92,13 +92,11 @@ export function failureError(
       broken: true,
     };
   }
-  // libcowsql passes Raft's code 7 on with this text during a leadership transfer.
-  const isRaftError = code === NO_MEMORY && message === 'not an error';
   // 1.18.7 reports this for a query whose barrier failed. Our queries have no tail.
   const isFailedBarrier = code === SQLITE_ERROR && message === 'nonempty statement tail';
   const isDeposed =
-    code === 0 || code === ABORT || code === INTERRUPTED || LEADERSHIP_LOST.has(code);
-  if (isDeposed || isRaftError || isFailedBarrier) {
+    code === 0 || code === ABORT || code === INTERRUPTED || code === LEADERSHIP_LOST;
+  if (isDeposed || isFailedBarrier) {
     return { error: leadershipLost(failure, address, effect), broken: true };
   }
   if (code === LOCAL_READ_ABORTED) {
@@ -137,7 +135,7 @@ export function failureError(
 /** Also recognizes two indirect signs: a leader change closed the database, or Raft's own code 7 leaked through. */
 function isNotLeader({ code, message }: ServerFailure): boolean {
   return (
-    NOT_LEADER.has(code) ||
+    code === NOT_LEADER ||
     (code === NOT_FOUND && message === 'no database opened') ||
     (code === NO_MEMORY && message === 'no more rows available')
   );
@@ -160,10 +158,11 @@ function leadershipLost(
   const details = { sqliteCode: code, serverMessage: message };
   if (effect === 'durable') {
     const advice = (code & 0xff) === INPUT_OUTPUT ? '; check whether its disk is full' : '';
-    // Replace SQLite's message for these codes, because "disk I/O error" would mislead the operator.
-    const reason = LEADERSHIP_LOST.has(code)
-      ? `the node lost its leadership, code ${code}`
-      : `the node responded with '${message}', code ${code}${advice}`;
+    // Replace SQLite's message for this code, because "disk I/O error" would mislead the operator.
+    const reason =
+      code === LEADERSHIP_LOST
+        ? `the node lost its leadership, code ${code}`
+        : `the node responded with '${message}', code ${code}${advice}`;
     return new DqliteError('OUTCOME_UNKNOWN', { address, reason }, details);
   }
   const retry = effect === 'transaction' ? 'transaction' : 'other-node';

@@ -184,7 +184,7 @@ export class SqlSession {
     deadline: Deadline,
   ): Promise<ExecResult> {
     return this.#lock.run(deadline, async () => {
-      await this.#check(statement, parameters, deadline);
+      this.#check(statement, parameters);
       const result = await this.#checked.run(statement, deadline, (sent) =>
         this.#execNow(sent, parameters, deadline),
       );
@@ -216,7 +216,7 @@ export class SqlSession {
     if (!statement.useQuery)
       return this.exec(statement, parameters, deadline).then(() => ({ columns: [], rows: [] }));
     return this.#lock.run(deadline, async () => {
-      await this.#check(statement, parameters, deadline);
+      this.#check(statement, parameters);
       const result = await this.#checked.run(statement, deadline, (sent) =>
         this.#querySafely(sent, parameters, deadline),
       );
@@ -350,7 +350,7 @@ export class SqlSession {
       holdsLock = false;
     };
     try {
-      await this.#check(statement, parameters, deadline);
+      this.#check(statement, parameters);
       const effect = this.#transaction.effectOf(statement);
       const frame = await this.#frames.build('query', statement, parameters, effect, deadline);
       const parts = streamResult({
@@ -373,14 +373,10 @@ export class SqlSession {
   }
 
   /** Throws if the statement must not be sent now. */
-  async #check(
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-    deadline: Deadline,
-  ): Promise<void> {
+  #check(statement: Statement, parameters: readonly SqlParameter[]): void {
     this.#requireUsable(statement);
     this.#checked.lastWrite.check(statement, this.#transaction.status === 'open');
-    await this.#frames.check(statement, parameters, deadline);
+    this.#frames.check(statement, parameters);
   }
 
   #requireUsable({ kind }: Statement): void {

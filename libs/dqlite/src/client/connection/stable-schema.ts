@@ -12,8 +12,8 @@ import { requestOne } from './exchanges.js';
 import { CLEAN_UP_MS } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
 
-const BEGIN = encodeRequest({ type: 'exec-sql', sql: 'BEGIN', parameters: [], schema: 0 });
-const ROLLBACK = encodeRequest({ type: 'exec-sql', sql: 'ROLLBACK', parameters: [], schema: 0 });
+const BEGIN = encodeRequest({ type: 'exec-sql', sql: 'BEGIN', parameters: [] });
+const ROLLBACK = encodeRequest({ type: 'exec-sql', sql: 'ROLLBACK', parameters: [] });
 
 /**
  * Opens a read transaction if the statement needs one. `transaction` does not record it, so a lost read can still be

@@ -1,8 +1,9 @@
 /** Encodes the request for a statement, with its SQL or with the id of its prepared statement. */
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
-import { encodeRequest, MAX_NARROW_PARAMETERS, type TupleSchema } from '../../wire/index.js';
+import { encodeRequest } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
+import { MAX_PARAMETERS } from '../../sql/numbered-parameters.js';
 import type { Statement } from '../../sql/statement.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
@@ -15,7 +16,6 @@ export const REFRESH_SCHEMA = encodeRequest({
   type: 'query-sql',
   sql: 'SELECT 1 FROM sqlite_master LIMIT 1',
   parameters: [],
-  schema: 0,
 });
 
 /** A long sequence must not prepare more statements than the cache is likely to keep. */
@@ -42,19 +42,13 @@ export class StatementFrames {
     this.#cache.clear();
   }
 
-  /**
-   * Rejects a wrong or unsupported number of parameters, for which the server would silently bind NULL
-   * (dqlite-protocol.md, rule 6).
-   */
-  async check(
-    { parameterCount }: Statement,
-    { length }: readonly SqlParameter[],
-    deadline: Deadline,
-  ): Promise<void> {
-    if (length !== parameterCount) {
-      throw new DqliteError('PARAMETER_COUNT', { given: length, expected: parameterCount });
-    }
-    await this.#server.requireParameters(length, deadline);
+  /** Rejects a wrong number of parameters, because the server would silently bind NULL (dqlite-protocol.md, rule 6). */
+  check(statement: Statement, parameters: readonly SqlParameter[]): void {
+    if (this.accepts(statement, parameters)) return;
+    const [given, expected] = [parameters.length, statement.parameterCount];
+    if (given !== expected) throw new DqliteError('PARAMETER_COUNT', { given, expected });
+    const { address } = this.#channel;
+    throw new DqliteError('TOO_MANY_PARAMETERS', { count: given, address, limit: MAX_PARAMETERS });
   }
 
   /**
@@ -66,19 +60,18 @@ export class StatementFrames {
     statement: Statement,
     parameters: readonly SqlParameter[],
   ): Buffer | undefined {
-    const { sentSql: sql, parameterCount } = statement;
-    const { length } = parameters;
-    if (length !== parameterCount || length > MAX_NARROW_PARAMETERS) return undefined;
-    if (this.#server.needsRefresh(statement)) return undefined;
+    const { sentSql: sql } = statement;
+    if (!this.accepts(statement, parameters) || this.#server.needsRefresh(statement))
+      return undefined;
     if (!this.#server.canPrepare(statement)) return encodeStatement(type, sql, parameters);
     const preparation = this.#cache.next(sql);
     if (preparation.action === 'prepare' || this.#cache.hasStale) return undefined;
     return encodeStatement(type, preparation.action === 'use' ? preparation.id : sql, parameters);
   }
 
-  /** Whether {@link check} would pass without a request. */
+  /** Whether {@link check} would pass. */
   accepts({ parameterCount }: Statement, { length }: readonly SqlParameter[]): boolean {
-    return length === parameterCount && length <= this.#server.confirmedParameters;
+    return length === parameterCount && length <= MAX_PARAMETERS;
   }
 
   isPrepared({ sentSql }: Statement): boolean {
@@ -166,10 +159,9 @@ function encodeStatement(
   statement: string | number,
   parameters: readonly SqlParameter[],
 ): Buffer {
-  const schema: TupleSchema = parameters.length > MAX_NARROW_PARAMETERS ? 1 : 0;
   return encodeRequest(
     typeof statement === 'string'
-      ? { type: `${type}-sql`, sql: statement, parameters, schema }
-      : { type, statement, parameters, schema },
+      ? { type: `${type}-sql`, sql: statement, parameters }
+      : { type, statement, parameters },
   );
 }

@@ -34,7 +34,7 @@ export const CLEAN_UP_MS = 2000;
  */
 export const OPERATION_SAVEPOINT = 'MICROCLUSTER_OPERATION_';
 
-/** Old servers execute nothing when a statement without columns is sent as a query. */
+/** Earlier releases of libdqlite execute nothing when a statement without columns is sent as a query. */
 const NO_COLUMNS = 'not an error';
 const SQLITE_ERROR = 1;
 
@@ -79,7 +79,7 @@ export class StatementRunner {
     }
     if (this.#needsNoResponse(statement)) {
       const { sql } = statement;
-      this.channel.notify(encodeRequest({ type: 'exec-sql', sql, parameters: [], schema: 0 }));
+      this.channel.notify(encodeRequest({ type: 'exec-sql', sql, parameters: [] }));
       this.succeeded(statement);
       return NO_RESULT;
     }
@@ -180,14 +180,14 @@ export class StatementRunner {
     if (!isDqliteError(error, 'CONSTRAINT', 'SQL', 'DISK_FULL')) return;
     if (statement === BEGIN) return;
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
-    const frame = encodeRequest({ type: 'exec-sql', sql: BEGIN.sql, parameters: [], schema: 0 });
+    const frame = encodeRequest({ type: 'exec-sql', sql: BEGIN.sql, parameters: [] });
     try {
       await requestOne(this.channel, 'result', frame, 'none', deadline);
     } catch {
       return; // The transaction is still open, or the connection has closed. Both states are already tracked.
     }
     this.transaction.endedByError();
-    const undo = encodeRequest({ type: 'exec-sql', sql: ROLLBACK.sql, parameters: [], schema: 0 });
+    const undo = encodeRequest({ type: 'exec-sql', sql: ROLLBACK.sql, parameters: [] });
     await requestOne(this.channel, 'result', undo, 'none', deadline);
   }
 }

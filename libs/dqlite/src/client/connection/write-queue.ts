@@ -34,7 +34,7 @@ export const CHECK_AFTER_MS = 1000;
 export const ENABLE_EXTENSIONS = classify('PRAGMA microcluster_extensions');
 
 /** The cheapest request: it runs no SQL. */
-const CONFIRMATION = encodeRequest({ type: 'leader', schema: 0 });
+const CONFIRMATION = encodeRequest({ type: 'leader' });
 
 export class WriteQueue {
   constructor(

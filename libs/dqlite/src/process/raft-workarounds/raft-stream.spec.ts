@@ -6,7 +6,7 @@ const words = (...values: readonly (bigint | number)[]) =>
   Buffer.from(BigUint64Array.from(values, BigInt).buffer);
 
 const SELF = preamble({ id: 7n, address: '127.0.0.1:9001' });
-/** As libdqlite 1.11 sends them. The last word of each header is uninitialized. */
+/** Recorded from libdqlite, which can leave the last word of a header uninitialized. */
 const HEARTBEAT = words(1, 48, 1, 5, 1, 5, 0, 0x78755700337466n);
 const ENTRIES = Buffer.concat([
   words(1, 80, 1, 0, 0, 2, 2, 1, 0x2800000003n, 1, 0x4000000003n, 0),
@@ -31,15 +31,6 @@ describe('RaftStream', () => {
     const wanted = MESSAGES.map(({ length }) => (next += length) - length);
     expect(starts).toEqual(wanted);
     expect(stream.preamble).toEqual(SELF);
-    expect(stream.isUnknownFormat).toBe(false);
-  });
-
-  it("reads libcowsql's messages, whose type word includes a version", () => {
-    const stream = new RaftStream();
-    const versioned = Buffer.from(ENTRIES);
-    versioned[2] = 1;
-
-    expect(stream.read(Buffer.concat([SELF, versioned, HEARTBEAT]))).toHaveLength(2);
     expect(stream.isUnknownFormat).toBe(false);
   });
 

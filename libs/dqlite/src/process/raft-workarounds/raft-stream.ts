@@ -75,7 +75,7 @@ export class RaftStream {
     const isPreamble = this.preamble === undefined;
     const size = isPreamble ? head.readUInt32LE(WORD) * WORD : Number(head.readBigUInt64LE(WORD));
     this.#headBytes = PREFIX_BYTES + size;
-    // The Raft library of libcowsql puts a version into the later bytes of this word.
+    // libdqlite reserves the later bytes of this word for a version.
     if (!isPreamble) this.#type = head.readUInt8(0);
     this.isSnapshot ||= this.#type === INSTALL_SNAPSHOT;
     if (this.#headBytes > LONGEST_HEADER || this.#type > LAST_TYPE) this.isUnknownFormat = true;

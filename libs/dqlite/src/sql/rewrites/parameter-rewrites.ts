@@ -2,12 +2,9 @@
 import { isUtf8 } from 'node:buffer';
 import { DqliteError } from '../../errors/index.js';
 import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
-import { MAX_NARROW_PARAMETERS } from '../../wire/index.js';
+import { MAX_PARAMETERS } from '../numbered-parameters.js';
 import type { BoundStatement } from './bound-statement.js';
 import { inlineParameters, limitParameters } from './literals.js';
-
-/** The maximum number of parameters that SQLite binds. */
-const SQLITE_MAX_PARAMETERS = 32_766;
 
 /** Inlines each `StoredText` that contains NUL, because NUL terminates a string on the wire. */
 export function inlineNulStrings(statement: BoundStatement): BoundStatement {
@@ -20,16 +17,12 @@ function hasNul(value: SqlParameter): boolean {
   return value instanceof StoredText && value.bytes.includes(0);
 }
 
-/**
- * Inlines the parameters beyond 255, which is the limit of servers before 1.12 (dqlite-protocol.md, rule 6). This
- * happens for every server: the statement still takes one round trip, and it behaves the same throughout a mixed
- * cluster.
- */
+/** Inlines as many parameters as exceed SQLite's limit. */
 export function limitParameterCount(statement: BoundStatement): BoundStatement {
   const count = statement.parameters.length;
   // Leave a wrong number of parameters for the client to report, because inlining would hide it.
-  if (count <= MAX_NARROW_PARAMETERS || statement.parsed.parameterCount !== count) return statement;
-  const limited = limitParameters(statement.sql, statement.parameters, MAX_NARROW_PARAMETERS);
+  if (count <= MAX_PARAMETERS || statement.parsed.parameterCount !== count) return statement;
+  const limited = limitParameters(statement.sql, statement.parameters, MAX_PARAMETERS);
   return statement.with(limited.sql, limited.parameters);
 }
 
@@ -52,7 +45,7 @@ export function adaptToSqlite3(statement: BoundStatement): BoundStatement {
 }
 
 function needsLiteral(value: SqlParameter, index: number): boolean {
-  if (index >= SQLITE_MAX_PARAMETERS) return true;
+  if (index >= MAX_PARAMETERS) return true;
   // Inline a whole number, which sqlite3 would bind as an integer.
   if (value instanceof StoredReal) return Number.isInteger(value.value);
   // Inline invalid UTF-8, because converting it to a string would change its bytes.

@@ -43,11 +43,14 @@ describe('the order of the rewrites', () => {
   });
 
   it('does not count inlined NUL strings toward the parameter limit', () => {
-    const given = new BoundStatement(`VALUES (${placeholders(256)})`, [WITH_NUL, ...numbers(255)]);
+    const given = new BoundStatement(`VALUES (${placeholders(32_767)})`, [
+      WITH_NUL,
+      ...numbers(32_766),
+    ]);
 
     expect(rewrite(given, 'dqlite')).toMatchObject({
-      sql: `VALUES ( ${NUL_LITERAL} ,${placeholders(255)})`,
-      parameters: numbers(255),
+      sql: `VALUES ( ${NUL_LITERAL} ,${placeholders(32_766)})`,
+      parameters: numbers(32_766),
     });
   });
 });

@@ -63,7 +63,7 @@ const REWRITES: Readonly<Record<Stage, readonly (readonly [name: string, apply: 
 
     // 5. Inlines strings that contain NUL, which the protocol would truncate.
     inlineNulStrings,
-    // 6. Inlines parameters beyond 255. This follows step 5, so that it counts only the parameters that are still bound.
+    // 6. Inlines parameters beyond 32,766. This follows step 5, so that it counts only those that are still bound.
     limitParameterCount,
   }),
   sqlite: Object.entries<Rewrite>({
