@@ -19,7 +19,6 @@
  *
  * Only the ratios within one run carry over to another machine.
  */
-import './require-node.mjs';
 import { existsSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { mkdir, rm, writeFile } from 'node:fs/promises';

@@ -3,7 +3,6 @@
  *
  * An unbundled daemon imports about 2,000 files. Loading them takes longer than the rest of its startup.
  */
-import './require-node.mjs';
 import { createHash } from 'node:crypto';
 import { readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -4,7 +4,6 @@
  *   node scripts/ci-tools.mjs           all tools
  *   node scripts/ci-tools.mjs NAME...   only these
  */
-import './require-node.mjs';
 import { installTools } from './ci-tools/cache.mjs';
 import { CI_TOOLS } from './ci-tools/tools.mjs';
 import { root } from './setup.mjs';

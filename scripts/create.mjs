@@ -1,5 +1,4 @@
 /** Generates a project with this clone's packages: `npm run create -- DIR`. Runs the setup and the build first. */
-import './require-node.mjs';
 import { setUpAndBuild } from './build.mjs';
 import { callersPath, exitWithError } from './options.mjs';
 

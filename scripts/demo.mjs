@@ -7,7 +7,6 @@
  *
  * Exits with 0 only if every check passed. Removes its files and processes, also after a failure or Ctrl-C.
  */
-import './require-node.mjs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clusterDemo } from './demo/cluster-demo.mjs';

@@ -6,7 +6,6 @@
  *
  * Each repository has the tag `release`, followed by one commit for each patch.
  */
-import './require-node.mjs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LIBDQLITE, obtainSource, SQLITE, unpack } from '../libs/engine/source.mjs';

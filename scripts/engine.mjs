@@ -4,7 +4,6 @@
  * The other scripts build it when it is missing. Run this one to bundle the distribution's current libuv and liblz4
  * after a security update.
  */
-import './require-node.mjs';
 import { engineFolderOf, installEngine } from '../libs/engine/cache.mjs';
 import { optionsOf, runScript } from './options.mjs';
 import { root } from './setup.mjs';

@@ -3,7 +3,6 @@
  *
  * The harness is in `test/faults`. Vite loads its TypeScript sources directly.
  */
-import './require-node.mjs';
 import { build } from './build.mjs';
 import { runScript } from './options.mjs';
 import { root, setUp } from './setup.mjs';

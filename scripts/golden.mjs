@@ -7,7 +7,6 @@
  * the new folder in test/golden; the default is the version of that checkout. `--cluster` writes a stopped cluster of three
  * to test/golden/clusters instead. test/golden/README.md lists the files.
  */
-import './require-node.mjs';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';

@@ -4,7 +4,6 @@
  *
  * Fastify is updated with `@nestjs/platform-fastify`, which depends on one exact version of it.
  */
-import './require-node.mjs';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { exitWithError, runScript } from './options.mjs';

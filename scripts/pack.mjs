@@ -4,7 +4,6 @@
  *
  *   --no-engine   omit the package with the pinned engine; applications can then use only the embedded engine
  */
-import './require-node.mjs';
 import { callersPath } from './options.mjs';
 import { makeOutputFolder, packClone } from './release/tarballs.mjs';
 import { isMacOs } from './setup.mjs';

@@ -4,7 +4,6 @@
  *
  * npm runs this as the root's `prepare` script. pnpm and Yarn run it as `prepack` of the selected workspace.
  */
-import './require-node.mjs';
 import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { build } from './build.mjs';

@@ -8,7 +8,6 @@
  *   --registry URL another registry
  *   --provenance   attaches a provenance statement, which only a CI service can sign
  */
-import './require-node.mjs';
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { callersPath, optionsOf, runScript } from './options.mjs';

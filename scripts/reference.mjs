@@ -2,7 +2,6 @@
  * Generates the reference pages and a report of each package's exports from the sources: `npm run docs`. With
  * `--check`, it only lists the files that are out of date.
  */
-import './require-node.mjs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { format } from 'oxfmt';

@@ -5,7 +5,6 @@
  *   --repository URL   the public address of this repository, for provenance and for the links in the packages
  *   --out DIR          the output folder, in which earlier packages are replaced; the default is build/release
  */
-import './require-node.mjs';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { callersPath, optionsOf, runScript } from './options.mjs';

@@ -4,7 +4,6 @@
  *   --seconds N     how long the load runs before the screenshot. Default: 900, which fills the charts
  *   --output FILE   default: docs/images/console.png
  */
-import './require-node.mjs';
 import { randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

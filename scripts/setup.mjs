@@ -6,7 +6,6 @@
  *
  *   --all   also install the system packages without which some tests are skipped
  */
-import './require-node.mjs';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { hasProgram } from '../libs/engine/support/run.mjs';

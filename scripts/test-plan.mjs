@@ -1,5 +1,4 @@
 /** Turns the arguments of `.ci/run` into its steps, and prints one on each line. `.ci/run --help` describes them. */
-import './require-node.mjs';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { groupOf, testFiles } from './test-groups.mjs';

@@ -36,7 +36,7 @@ describe('the shards', () => {
 
     expect(filesIn(plans.flat()).toSorted()).toEqual(slow.toSorted());
     expect(plans.flat().filter(([name]) => ['quick', 'checks', 'versions'].includes(name))).toEqual(
-      [['quick'], ['checks'], ['versions', 'newest'], ['versions', 'node']],
+      [['quick'], ['checks'], ['versions', 'newest']],
     );
   });
 

@@ -6,7 +6,6 @@
  *   npm run test:all                all test files
  *   npm test -- test/cli            the files that Vitest selects; all other arguments go to Vitest too
  */
-import './require-node.mjs';
 import { spawn } from 'node:child_process';
 import { setUpAndBuild } from './build.mjs';
 import { exitWithError } from './options.mjs';

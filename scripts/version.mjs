@@ -2,7 +2,6 @@
  * Sets the version of every package: `npm run set-version -- 0.3.0`. Also updates the versions in which the packages
  * and the examples require each other, and the lockfile.
  */
-import './require-node.mjs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { exitWithError } from './options.mjs';

@@ -4,7 +4,7 @@ import { machine } from 'node:os';
 import { join } from 'node:path';
 import { debianArchive } from '../../libs/engine/support/apt.mjs';
 import { runOrThrow } from '../../libs/engine/support/run.mjs';
-import { cachedNode, NODE_VERSION } from '../setup/cached-packages.mjs';
+import { officialNodeFolder } from '../official-node.mjs';
 import { fromDebian } from './sources.mjs';
 
 const IMAGE = 'docker.io/library/node:26-bookworm-slim';
@@ -54,7 +54,7 @@ async function bootstrapDebian(root, folders) {
 }
 
 async function addNode(root) {
-  const folder = await cachedNode(NODE_VERSION, () => undefined);
+  const folder = await officialNodeFolder();
   await copyFile(join(folder, 'node'), join(root, 'usr/local/bin/node'));
   await appendFile(join(root, 'etc/passwd'), 'node:x:1000:1000::/home/node:/bin/bash\n');
   await appendFile(join(root, 'etc/group'), 'node:x:1000:\n');

@@ -1,5 +1,4 @@
 /** Builds the manual and the API reference into `build/site`: `npm run docs:site`. */
-import '../require-node.mjs';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setUpAndBuild } from '../build.mjs';

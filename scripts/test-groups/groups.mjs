@@ -363,12 +363,6 @@ export const GROUPS = {
     files: [],
     covers: [MANIFEST, /\/compat\//, 'scripts/on-newest.mjs'],
   },
-  node: {
-    about: 'The demo on Node 26.8, and on 20.19, 22 and 24, where it installs Node 26 first',
-    minutes: 1,
-    files: [],
-    covers: [/^scripts\/(?:demo|node-path|node-version|require-node|setup)\b/],
-  },
 };
 
 /**
@@ -384,5 +378,5 @@ export const SHARDS = {
   features: ['http', 'services', 'console', 'guides'],
   deployment: ['appliance', 'site'],
   updates: ['updates'],
-  installation: ['projects', 'installers', 'scripts', 'node'],
+  installation: ['projects', 'installers', 'scripts'],
 };

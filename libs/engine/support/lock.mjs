@@ -14,8 +14,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 300;
 const GIVE_UP_MS = 20 * 60_000;
-/** Node 20, on which `scripts/node-path.mjs` runs, pads a shorter address with NUL bytes, and would use another lock. */
-const ADDRESS_BYTES = 108;
 /** From sys/fcntl.h of macOS. Node does not export it. */
 const O_EXLOCK = 0x20;
 
@@ -63,7 +61,7 @@ export async function withLock(folder, work, log) {
 async function trySocketLock(name) {
   const server = createServer((socket) => socket.destroy()).unref();
   try {
-    await once(server.listen(`\0${name}`.padEnd(ADDRESS_BYTES, '-')), 'listening');
+    await once(server.listen(`\0${name}`), 'listening');
     return server;
   } catch (error) {
     if (error.code !== 'EADDRINUSE') throw error;
