@@ -277,6 +277,12 @@ export const DQLITE_ERRORS = {
     'committed',
     'do not retry it',
   ),
+  LEADER_TOO_OLD: entry(
+    'The leader at {address} runs version 0.6 or earlier of the framework, and a rolling upgrade starts at 0.7',
+    'none',
+    'not-executed',
+    'upgrade every member to 0.7 first, or stop all members and upgrade them together',
+  ),
 } as const satisfies Record<string, CatalogEntry>;
 
 /** Stable, machine-readable name of an error of this package. */

@@ -63,6 +63,16 @@ describe('a connection', () => {
     connection.close();
   });
 
+  it('rejects the pinned engine of 0.6, which ignores request chains', async () => {
+    const version = response.rows(['version'], [[wireValue.text('1')]]);
+    await using server = await scriptedServer(openThen(() => version));
+    const connection = await server.connect();
+    await connection.open('test');
+
+    await expect(connection.identifyEngine({})).rejects.toMatchObject({ code: 'LEADER_TOO_OLD' });
+    connection.close();
+  });
+
   it('aborts an endless result at its first empty part (rule 12)', async () => {
     const endless = response.rows(['x'.repeat(5000)], [], false);
     await using server = await scriptedServer(

@@ -170,7 +170,11 @@ export class SqlSession {
 
   /** Finds out whether the server is the pinned engine, which alone has the extensions. */
   async enableExtensions(deadline: Deadline, maxRetainedPages?: number): Promise<void> {
-    this.server.isPinned = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows.length > 0;
+    const [row] = (await this.query(ENABLE_EXTENSIONS, [], deadline)).rows;
+    // Version 1 ignores the flags of a request chain, and would run the statements that a failure must skip.
+    if (Number(row?.[0]) === 1)
+      throw new DqliteError('LEADER_TOO_OLD', { address: this.#channel.address });
+    this.server.isPinned = row !== undefined;
     if (this.server.isPinned && maxRetainedPages !== undefined) {
       const pragma = classify(`PRAGMA microcluster_max_retained_pages=${maxRetainedPages}`);
       await this.#runner.command(pragma, [], deadline);
