@@ -82,6 +82,12 @@ const QUERIES: Record<string, (samples: Samples, where: ObjectLiteral) => Promis
       .leftJoin('sample', 's', 's.device = d.id')
       .where('d.id = 1 AND s.note IS NULL AND s.at BETWEEN :from AND :to', bounds)
       .getRawMany(),
+  'join by the key': (samples, where) =>
+    samples
+      .createQueryBuilder('s')
+      .leftJoin('device', 'd', 'd.id = s.id')
+      .where({ ...where, at: LessThan(minute(10)) })
+      .getMany(),
   update: (samples, where) => samples.update({ ...where, at: tenMinutes() }, { note: null }),
   delete: (samples, where) => samples.delete({ ...where, at: LessThan(minute(10)) }),
 };
@@ -152,6 +158,42 @@ describe.each(ENGINES.slice(0, 1))('the cost of a range of times', (engine) => {
     ]);
     const where = { at: Between(minute(0), minute(9)) };
     expect(await visitsOf((it) => it.findOne({ where, order: { id: 'ASC' } }))).toBe(1);
+  });
+
+  it('includes no probe for each joined row if the index does not need the join', async () => {
+    const visitsOf = await open(entities(), [
+      rowsSql('%Y-%m-%dT%H:%M:%fZ'),
+      'CREATE INDEX added ON sample (at)',
+    ]);
+    const query = (samples: Samples) =>
+      samples
+        .createQueryBuilder('s')
+        .leftJoinAndSelect('device', 'd', 'd.id = s.device')
+        .where('s.at > :from', { from: minute(1430) });
+    // Each of the 20 rows is counted in its join and in its condition.
+    expect(await visitsOf((it) => query(it).getRawMany())).toBeLessThan(45);
+  });
+
+  it('includes no probe if the statement names a composite key', async () => {
+    const columns = {
+      device: id,
+      taken: { type: Date, primary: true },
+      at: { type: Date },
+    } as const;
+    const [, device] = entities();
+    const visitsOf = await open(
+      [new EntitySchema<ObjectLiteral>({ name: 'sample', columns }), device],
+      [
+        `INSERT INTO sample WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 999)
+          SELECT 1, strftime('${STORED}', '2026-01-31', i || ' minutes'), '2026-01-31 00:00:00.000' FROM n`,
+        'CREATE INDEX added ON sample (at)',
+      ],
+    );
+    const query = (samples: Samples) =>
+      samples
+        .createQueryBuilder('s')
+        .where('s.device = 1 AND s.taken = :from AND s.at < :to', bounds);
+    expect(await visitsOf((it) => query(it).getMany())).toBe(1);
   });
 
   it('is that of its rows if an index has the columns of a row value', async () => {

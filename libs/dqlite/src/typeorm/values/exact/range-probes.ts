@@ -37,12 +37,22 @@ export function probedBounds(
   const { origin } = resolve(column, scope);
   if (origin === undefined) return [bounds.wide];
   const { alias, conditions } = conditionsBeside(column, equalities, scope, editor);
-  const probe = (known: readonly Condition[]): string => probedBound(bounds, origin, alias, known);
+  const probe = (known: readonly Condition[]): string =>
+    probedBound(
+      bounds,
+      origin,
+      alias,
+      known.filter(({ isRepeatable }) => isRepeatable),
+    );
   const constant = conditions.filter(({ joined }) => joined === undefined);
-  if (constant.length === conditions.length || declaredPrefix(origin, constant))
-    return [probe(constant)];
+  // SQLite finds such rows by their key.
+  if (fixesKey(origin, constant)) return [bounds.wide];
+  const needsNoJoin = fixesKey(origin, conditions) || declaredPrefix(origin, constant);
+  if (needsNoJoin || constant.length === conditions.length) return [probe(constant)];
+  // A probe that depends on the join runs for each row, so prefer an index that needs no join.
+  const first = `CASE WHEN ${hasIndexSql(origin, constant)} THEN ${probe(constant)} ELSE ${probe(conditions)} END`;
   // SQLite can use the first bound only if it reads the other table first.
-  return [...new Set([probe(conditions), probe(constant)])];
+  return [first, probe(constant)];
 }
 
 function probedBound(
@@ -51,9 +61,7 @@ function probedBound(
   alias: string,
   known: readonly Condition[],
 ): string {
-  const { primaryColumns, tableName } = column.entityMetadata;
-  // SQLite finds such rows by their key.
-  if (primaryColumns.length > 0 && primaryColumns.every((it) => isFixed(it, known))) return wide;
+  const { tableName } = column.entityMetadata;
   const prefix = declaredPrefix(column, known);
   const conditions = prefix ? known.filter(({ fixed }) => fixed && prefix.includes(fixed)) : known;
   const hasRows = (from: string, to: string): string => {
@@ -71,6 +79,11 @@ function probedBound(
       : [hasRows(edge, tight), `NOT ${hasRows(wide, edge)}`]),
   ];
   return `CASE WHEN ${tests.join(' AND ')} THEN ${tight} ELSE ${wide} END`;
+}
+
+function fixesKey({ entityMetadata }: ColumnMetadata, conditions: readonly Condition[]): boolean {
+  const { primaryColumns } = entityMetadata;
+  return primaryColumns.length > 0 && primaryColumns.every((it) => isFixed(it, conditions));
 }
 
 function isFixed(column: ColumnMetadata, conditions: readonly Condition[]): boolean {

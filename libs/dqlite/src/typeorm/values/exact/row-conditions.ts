@@ -1,4 +1,4 @@
-/** Finds the conditions that a row must meet besides a range, and that a subquery can repeat with the same result. */
+/** Finds the conditions that a row must meet besides a range, so that a subquery can repeat them. */
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { foldName } from '../../../sql/sql-names.js';
 import {
@@ -20,6 +20,8 @@ import { isExact } from './exact-type.js';
 
 export interface Condition {
   readonly sql: string;
+  /** Whether `sql` has the same result in a subquery, where its values are not converted. */
+  readonly isRepeatable: boolean;
   /** The column that it limits to single values. */
   readonly fixed: ColumnMetadata | undefined;
   /** SQL for the column of another table that `fixed` equals. */
@@ -80,15 +82,13 @@ function toCondition(
   const [other] = others;
   const isJoin = fixed && others.length === 1 && other?.nodes.length === 3 && isSide(other);
   if (own.length === 0 || (other && !isJoin)) return undefined;
-  // The condition is repeated as it was written, so its values must need no conversion.
   const values = flatten(term).filter(({ kind }) => kind === 'parameter' || kind === 'string');
   const isConverted = ({ column }: Reference): boolean => {
     const type = isExact(column?.type) ? column.type.declaration.type : 'integer';
     if (type === 'integer' || (fixed && type === 'bigint')) return true;
     return values.every((it) => fixed && it.source.startsWith(':orm_param_', it.start));
   };
-  if (!own.every(isConverted)) return undefined;
-  return { sql, fixed, joined: other && textOf(other.nodes) };
+  return { sql, isRepeatable: own.every(isConverted), fixed, joined: other && textOf(other.nodes) };
 }
 
 /** @returns undefined unless the nodes are only columns, constants and operators, which are cheap and deterministic */
