@@ -54,6 +54,7 @@ export const DATABASE_SAFETY_TESTS = [
   'typeorm-contract/after-commit.',
   'typeorm-contract/ambient-transactions.',
   'typeorm-contract/batch-group-commit.',
+  'typeorm-contract/comparison/',
   'typeorm-contract/consistency.',
   'typeorm-contract/exact-values.',
   'typeorm-contract/failed-saves.',
