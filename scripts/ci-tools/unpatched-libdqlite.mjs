@@ -1,5 +1,5 @@
 /** Provides libdqlite without our patches, as Go members run it. Nothing is installed. */
-import { cp, mkdir, readdir, realpath, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { RECIPE_FOLDER } from '../../libs/engine/recipe.mjs';
@@ -47,24 +47,6 @@ export async function upstreamLibrary(root) {
     await cp(join(tree, 'libdqlite.so.0'), join(target, 'lib/libdqlite.so.0'));
     await symlink('libdqlite.so.0', join(target, 'lib/libdqlite.so'));
   });
-}
-
-/**
- * Downloads Debian 12's libdqlite 1.11, unless it is cached.
- *
- * @param {string} root the repository
- * @returns {Promise<string>} the path of the library
- */
-export async function debian12Library(root) {
-  const name = `debian-1.11-${process.arch}`;
-  const entry = await cacheEntry(await cacheFolder(root), name, async ({ target, scratch }) => {
-    const packages = ['libdqlite0', 'libraft2', 'libuv1', 'patchelf'];
-    const libraries = await unpackDebian12(packages, target, scratch);
-    const file = await realpath(join(libraries, 'libdqlite.so.0'));
-    const patchelf = join(target, 'usr/bin/patchelf');
-    await runOrThrow(patchelf, ['--force-rpath', '--set-rpath', '$ORIGIN', file]);
-  });
-  return join(entry, 'usr/lib', TRIPLET, 'libdqlite.so.0');
 }
 
 /** Unpacks the packages into `target`, and returns the folder of their libraries. */

@@ -18,23 +18,21 @@ import {
   PARAMETER_COUNTS,
 } from '../../libs/dqlite/test/engine/many-parameters.fixture.js';
 import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
-import { upstreamLibrary } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
 import {
   checkRegisters,
   type RegisterCall,
   type RegisterOperation,
 } from '../faults/checkers/register.js';
 import { freeAddresses } from '../support/addresses.js';
-import { isDebian } from '../support/debian-library.js';
+import { isDebian, unpatchedLibraryFile } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
-import { REPOSITORY } from '../support/programs.js';
 
 const NETWORK_LATENCY_MS = 200;
 const WAIT_MS = 60_000;
 
 /** Starts two voters. The unpatched one leads. */
 async function mixedCluster() {
-  const library = join(await upstreamLibrary(REPOSITORY), 'lib/libdqlite.so.0');
+  const library = await unpatchedLibraryFile();
   const [first = '', second = ''] = await freeAddresses(2);
   const unpatched = { id: BOOTSTRAP_ID, address: first, role: 'voter' } as const;
   const pinned = { id: 2n, address: second, role: 'voter' } as const;

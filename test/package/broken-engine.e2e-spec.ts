@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
-import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { unpatchedLibraryFile, isDebian } from '../support/debian-library.js';
 import { BREAK_ENGINE } from './broken-engine.js';
 import { GeneratedProject } from './generated-project.js';
 
@@ -35,7 +35,7 @@ it.runIf(isDebian)(
     const env = {
       STATE_DIR: `${project.path}/../state`,
       HTTP_ADDRESS: web,
-      LD_LIBRARY_PATH: dirname(await debian12LibraryFile()),
+      LD_LIBRARY_PATH: dirname(await unpatchedLibraryFile()),
     };
 
     const { code, output } = await project.run(

@@ -1,6 +1,7 @@
-/** A libdqlite build other than the pinned engine, on which a member of an earlier release can run. */
+/** A libdqlite build other than the pinned engine, as a Go member runs it. */
 import { readFile } from 'node:fs/promises';
-import { debian12Library } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
+import { join } from 'node:path';
+import { upstreamLibrary } from '../../scripts/ci-tools/unpatched-libdqlite.mjs';
 import { REPOSITORY } from './programs.js';
 
 /** The library comes from the machine's Debian archive. */
@@ -8,7 +9,7 @@ export const isDebian = /^ID="?debian"?$/m.test(
   await readFile('/etc/os-release', 'utf8').catch(() => ''),
 );
 
-/** The path of Debian 12's libdqlite 1.11, which is downloaded on first use. */
-export function debian12LibraryFile(): Promise<string> {
-  return debian12Library(REPOSITORY);
+/** The path of upstream's libdqlite, which is built on first use. */
+export async function unpatchedLibraryFile(): Promise<string> {
+  return join(await upstreamLibrary(REPOSITORY), 'lib/libdqlite.so.0');
 }

@@ -1,8 +1,8 @@
-/** Runs a node of this release on an unpatched libdqlite, in place of a Go member or a member of an earlier release. */
+/** Runs a node of this release on an unpatched libdqlite, in place of a Go member. */
 import { PINNED_ENGINE } from '../../libs/dqlite/src/native/pinned-engine.js';
 import { wrappedEngine } from '../../libs/dqlite/src/native/wrapped-engine.fixture.js';
 import { temporaryFolder } from '../../libs/engine/support/folder.fixture.js';
-import { debian12LibraryFile } from './debian-library.js';
+import { unpatchedLibraryFile } from './debian-library.js';
 
 /** The functions that only the pinned engine has. */
 const ADDITIONS = [
@@ -22,7 +22,7 @@ const ADDITIONS = [
 ];
 
 /**
- * Builds a library that is Debian 12's libdqlite 1.11, but passes the loader's check. It lasts until the test ends.
+ * Builds a library that is upstream's libdqlite, but passes the loader's check. It lasts until the test ends.
  *
  * @returns the value for `MICROCLUSTER_LIBDQLITE`
  */
@@ -31,5 +31,5 @@ export async function otherBuild(): Promise<string> {
     `int microcluster_engine_revision(void) { return ${PINNED_ENGINE.revision}; }`,
     ...ADDITIONS.map((name) => `long microcluster_${name}(void) { return 0; }`),
   ];
-  return wrappedEngine(await temporaryFolder(), source.join('\n'), await debian12LibraryFile());
+  return wrappedEngine(await temporaryFolder(), source.join('\n'), await unpatchedLibraryFile());
 }

@@ -1,4 +1,4 @@
-/** libdqlite 1.11 and the pinned engine exchange snapshots. Bare nodes can take one every few entries; daemons cannot. */
+/** An unpatched libdqlite and the pinned engine exchange snapshots. Bare nodes can take one every few entries; daemons cannot. */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

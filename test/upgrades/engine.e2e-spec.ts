@@ -3,7 +3,7 @@ import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { DaemonCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
+import { unpatchedLibraryFile, isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
 import { identityOf } from '../../scripts/demo/leader.mjs';
 import { databaseLibraries } from '../support/mapped-libraries.js';
@@ -22,8 +22,8 @@ interface Library {
 
 const PINNED: Library = { setting: '', path: '/node_modules/@microcluster/engine-' };
 
-async function debian12Library(): Promise<Library> {
-  return { setting: await otherBuild(), path: await debian12LibraryFile() };
+async function unpatchedLibrary(): Promise<Library> {
+  return { setting: await otherBuild(), path: await unpatchedLibraryFile() };
 }
 
 /** Reads go to the leader, so a member must lead for its own copy to be checked. */
@@ -51,9 +51,9 @@ async function makeLeader(cluster: DaemonCluster, member: Daemon): Promise<void>
 }
 
 it.runIf(isDebian)(
-  'a cluster moves from 1.11 to the pinned engine, and one member back, without losing an acknowledged write',
+  'a cluster moves from an unpatched libdqlite to the pinned engine, and one member back, without losing an acknowledged write',
   async () => {
-    const old = await debian12Library();
+    const old = await unpatchedLibrary();
     await using cluster = await DaemonCluster.form(3, {
       env: { MICROCLUSTER_LIBDQLITE: old.setting },
     });

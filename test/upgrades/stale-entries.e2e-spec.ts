@@ -28,7 +28,7 @@ async function depose() {
 }
 
 describe('a former leader with several uncommitted entries', () => {
-  it.for(['the pinned engine', 'libdqlite 1.11'])(
+  it.for(['the pinned engine', 'an unpatched libdqlite'])(
     'discards them on %s',
     async (build, { skip }) => {
       const staysPinned = build === 'the pinned engine';
