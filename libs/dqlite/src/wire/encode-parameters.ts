@@ -77,7 +77,9 @@ function typeOf(value: SqlParameter): number {
 function valueSize(value: SqlParameter | undefined, position: number): number {
   switch (typeof value) {
     case 'string':
-      return textSize(value, position);
+      // Reject NUL, because the server would silently truncate the string.
+      if (value.includes('\0')) throw invalid(position, HAS_NUL);
+      return padded(Buffer.byteLength(value) + 1);
     case 'number':
     case 'boolean':
       return WORD;
@@ -88,7 +90,10 @@ function valueSize(value: SqlParameter | undefined, position: number): number {
       return WORD;
     case 'object':
       if (value === null) return WORD;
-      if (value instanceof StoredText) return bytesOfTextSize(value, position);
+      if (value instanceof StoredText) {
+        if (value.bytes.includes(0)) throw invalid(position, HAS_NUL);
+        return padded(value.bytes.byteLength + 1);
+      }
       if (value instanceof StoredReal) return WORD;
       if (value instanceof Uint8Array) return WORD + padded(value.byteLength);
       if (value instanceof Date) {
@@ -102,17 +107,6 @@ function valueSize(value: SqlParameter | undefined, position: number): number {
         `it is ${typeof value === 'undefined' ? 'undefined; use null' : `a ${typeof value}`}`,
       );
   }
-}
-
-/** A string with NUL is rejected, because the server would silently truncate it. */
-function textSize(text: string, position: number): number {
-  if (text.includes('\0')) throw invalid(position, HAS_NUL);
-  return padded(Buffer.byteLength(text) + 1);
-}
-
-function bytesOfTextSize({ bytes }: StoredText, position: number): number {
-  if (bytes.includes(0)) throw invalid(position, HAS_NUL);
-  return padded(bytes.byteLength + 1);
 }
 
 function writeValue(target: Buffer, offset: number, value: SqlParameter): number {

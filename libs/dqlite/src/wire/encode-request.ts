@@ -16,6 +16,8 @@ import {
 } from './encode-parameters.js';
 import type { Position, Request } from './messages.js';
 
+const LOCAL_WORD = Buffer.from(LOCAL_MARKER).readBigUInt64LE();
+
 /** The first word of a connection. */
 export function encodeHandshake(): Buffer {
   const handshake = Buffer.alloc(WORD);
@@ -50,55 +52,32 @@ export function encodeRequest(request: Request): Buffer {
       writeParameters(frame, HEADER_BYTES + WORD + sqlSize, parameters, schema);
       return frame;
     }
-    case 'prepare': {
-      const frame = allocate('prepare', WORD + textSize(request.sql));
-      frame.write(request.sql, HEADER_BYTES + WORD, 'utf8');
-      return frame;
-    }
-    case 'finalize': {
-      const frame = allocate('finalize', WORD);
-      frame.writeUInt32LE(request.statement, HEADER_BYTES + 4);
-      return frame;
-    }
-    case 'open': {
-      const nameSize = textSize(request.name);
-      // Flags and the name of the VFS follow.
-      const frame = allocate('open', nameSize + WORD + WORD);
-      frame.write(request.name, HEADER_BYTES, 'utf8');
-      if (request.isLocal === true) frame.write(LOCAL_MARKER, HEADER_BYTES + nameSize);
-      return frame;
-    }
-    case 'dump': {
-      const frame = allocate('dump', textSize(request.name));
-      frame.write(request.name, HEADER_BYTES, 'utf8');
-      return frame;
-    }
-    case 'add': {
-      const frame = words('add', request.id, textSize(request.address));
-      frame.write(request.address, HEADER_BYTES + WORD, 'utf8');
-      return frame;
-    }
-    case 'assign': {
-      const frame = words('assign', request.id, WORD);
-      frame.writeUInt32LE(ROLES.indexOf(request.role), HEADER_BYTES + WORD);
-      return frame;
-    }
+    case 'prepare':
+      return frameOf('prepare', 0n, request.sql);
+    case 'finalize':
+      // The lower half is the database, which is always 0.
+      return frameOf('finalize', BigInt(request.statement) << 32n);
+    case 'open':
+      // Flags and the name of the VFS follow the name.
+      return frameOf('open', request.name, request.isLocal === true ? LOCAL_WORD : 0n, '');
+    case 'dump':
+      return frameOf('dump', request.name);
+    case 'add':
+      return frameOf('add', request.id, request.address);
+    case 'assign':
+      return frameOf('assign', request.id, BigInt(ROLES.indexOf(request.role)));
     case 'client':
     case 'remove':
     case 'transfer':
-      return words(request.type, request.id);
+      return frameOf(request.type, request.id);
     case 'weight':
-      return words('weight', request.weight);
+      return frameOf('weight', request.weight);
     case 'cluster':
-      return words('cluster', 1n); // Format 1: with roles.
+      return frameOf('cluster', 1n); // Format 1: with roles.
     case 'leader':
       return allocate('leader', WORD);
-    case 'describe': {
-      if (request.withReplication !== true) return allocate('describe', WORD);
-      const frame = allocate('describe', 2 * WORD);
-      frame.write(LOCAL_MARKER, HEADER_BYTES + WORD);
-      return frame;
-    }
+    case 'describe':
+      return frameOf('describe', 0n, ...(request.withReplication === true ? [LOCAL_WORD] : []));
   }
 }
 
@@ -108,19 +87,21 @@ export function encodeRequest(request: Request): Buffer {
  * @param committed a position that some node has reported. This node applies its log up to there, if it can.
  */
 export function encodePositionRequest(committed?: Position): Buffer {
-  const frame = allocate('leader', 5 * WORD);
-  frame.write(LOCAL_MARKER, HEADER_BYTES + WORD);
-  frame.writeBigUInt64LE(BigInt(committed?.index ?? 0), HEADER_BYTES + 2 * WORD);
-  frame.writeBigUInt64LE(BigInt(committed?.entryTerm ?? 0), HEADER_BYTES + 3 * WORD);
-  // Ask for the node's identity too.
-  frame[HEADER_BYTES + 4 * WORD] = 1;
-  return frame;
+  const { index = 0, entryTerm = 0 } = committed ?? {};
+  // The last word asks for the node's identity too.
+  return frameOf('leader', 0n, LOCAL_WORD, BigInt(index), BigInt(entryTerm), 1n);
 }
 
-/** A frame whose body is `word` and room for `more` bytes. */
-function words(type: Request['type'], word: bigint, more = 0): Buffer {
-  const frame = allocate(type, WORD + more);
-  frame.writeBigUInt64LE(word, HEADER_BYTES);
+/** A frame whose body consists of words and texts. */
+function frameOf(type: Request['type'], ...fields: readonly (bigint | string)[]): Buffer {
+  const sizes = fields.map((field) => (typeof field === 'string' ? textSize(field) : WORD));
+  const size = sizes.reduce((sum, bytes) => sum + bytes);
+  const frame = allocate(type, size);
+  let offset = HEADER_BYTES;
+  for (const field of fields) {
+    if (typeof field === 'string') offset += padded(frame.write(field, offset) + 1);
+    else offset = frame.writeBigUInt64LE(field, offset);
+  }
   return frame;
 }
 
