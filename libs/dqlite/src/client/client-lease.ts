@@ -294,7 +294,7 @@ export class ClientLease {
   }
 
   get #grant(): Grant {
-    return this.#pooled?.connection.session.grant ?? EXCLUSIVE_GRANT;
+    return this.#pooled?.connection.session.transaction.grant ?? EXCLUSIVE_GRANT;
   }
 
   get #transaction(): symbol | undefined {

@@ -24,15 +24,11 @@ const PING = classify('SELECT 1');
 
 /** The caller must hold the session lock. */
 export class BriefTransactions {
-  readonly #channel: Channel;
-  readonly #runner: StatementRunner;
-  readonly #transaction: TransactionState;
-
-  constructor(channel: Channel, runner: StatementRunner, transaction: TransactionState) {
-    this.#channel = channel;
-    this.#runner = runner;
-    this.#transaction = transaction;
-  }
+  constructor(
+    private readonly channel: Channel,
+    private readonly runner: StatementRunner,
+    private readonly transaction: TransactionState,
+  ) {}
 
   /**
    * Calls `work` in a new transaction and commits it.
@@ -45,22 +41,22 @@ export class BriefTransactions {
     commitDeadline = (): Deadline => deadline,
   ): Promise<T> {
     const startedAt = performance.now();
-    this.#transaction.enterBrief();
+    this.transaction.enterBrief();
     try {
-      await this.#runner.command(BEGIN, [], deadline);
+      await this.runner.command(BEGIN, [], deadline);
       const result = await work();
       // Ping before a late COMMIT, because a process that was paused reads its last response before it sees the
       // disconnect. A lost ping can be retried, whereas a lost COMMIT has an unknown outcome.
       if (performance.now() - startedAt >= CHECK_AFTER_MS) {
-        await this.#runner.rows(PING, [], commitDeadline());
+        await this.runner.rows(PING, [], commitDeadline());
       }
-      await this.#runner.command(COMMIT, [], commitDeadline());
+      await this.runner.command(COMMIT, [], commitDeadline());
       return result;
     } catch (error) {
       await this.rollBackQuietly(new Deadline({ deadlineMs: CLEAN_UP_MS }));
       throw error;
     } finally {
-      this.#transaction.leaveBrief();
+      this.transaction.leaveBrief();
     }
   }
 
@@ -71,9 +67,9 @@ export class BriefTransactions {
     deadline: Deadline,
   ): Promise<ExecResult> {
     const result = await this.run(deadline, () =>
-      this.#runner.command(statement, parameters, deadline).catch((error: unknown) => {
+      this.runner.command(statement, parameters, deadline).catch((error: unknown) => {
         // SQLite has undone the statement, except for the rows that OR FAIL keeps.
-        if (isDqliteError(error, 'CONSTRAINT') && this.#transaction.status === 'open') return error;
+        if (isDqliteError(error, 'CONSTRAINT') && this.transaction.status === 'open') return error;
         throw error;
       }),
     );
@@ -83,11 +79,11 @@ export class BriefTransactions {
 
   /** Rolls back any open transaction, and closes the connection if that fails. Never throws. */
   async rollBackQuietly(deadline: Deadline): Promise<void> {
-    if (this.#channel.ended !== undefined || this.#transaction.status === 'none') return;
+    if (this.channel.ended !== undefined || this.transaction.status === 'none') return;
     try {
-      await this.#runner.command(ROLLBACK, [], deadline);
+      await this.runner.command(ROLLBACK, [], deadline);
     } catch (error) {
-      this.#channel.destroy(toError(error));
+      this.channel.destroy(toError(error));
     }
   }
 }

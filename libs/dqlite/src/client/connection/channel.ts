@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { addAbortHandler, removeAbortHandler } from '../../abort-handlers.js';
-import { DqliteError, errorMessage, isDqliteError } from '../../errors/index.js';
+import { DqliteError, isDqliteError, toError } from '../../errors/index.js';
 import {
   encodeHandshake,
   FrameDecoder,
@@ -183,7 +183,8 @@ export class Channel {
     const current = this.#current;
     this.#current = undefined;
     if (current !== undefined) this.#failOutstanding(current, cause);
-    for (const entry of this.#queue.splice(0)) this.#failQueued(entry, cause);
+    for (const entry of this.#queue.splice(0))
+      this.#fail(entry, lostError(cause, this.address, entry.exchange.effect, false));
     for (const listener of this.#closeListeners) listener(cause);
     this.#closeListeners.clear();
   }
@@ -214,12 +215,9 @@ export class Channel {
   }
 
   #toFatalError(error: unknown): Error {
-    if (error instanceof DqliteError) return error;
-    const reason = errorMessage(error);
-    if (error instanceof MalformedMessage) {
-      return new DqliteError('PROTOCOL', { address: this.address, reason }, { cause: error });
-    }
-    return error instanceof Error ? error : new Error(reason);
+    if (!(error instanceof MalformedMessage)) return toError(error);
+    const reason = error.message;
+    return new DqliteError('PROTOCOL', { address: this.address, reason }, { cause: error });
   }
 
   #deliver(response: Response): void {
@@ -249,8 +247,7 @@ export class Channel {
     this.#current = undefined;
     this.destroy(new Error(notice.message));
     if (entry === undefined) return;
-    this.#detach(entry);
-    entry.exchange.fail(failureError(notice, this.address, entry.exchange.effect).error);
+    this.#fail(entry, failureError(notice, this.address, entry.exchange.effect).error);
   }
 
   #detach({ exchange, onAbort }: Entry): void {
@@ -258,19 +255,15 @@ export class Channel {
   }
 
   #failOutstanding(entry: Entry, cause: Error): void {
-    this.#detach(entry);
     const { effect } = entry.exchange;
     const isCausedByRequest = isDqliteError(cause) && cause.code !== 'CLOSED';
-    entry.exchange.fail(
-      isCausedByRequest
-        ? endedError(cause, this.address, effect)
-        : lostError(cause, this.address, effect, true),
-    );
+    if (isCausedByRequest) this.#fail(entry, endedError(cause, this.address, effect));
+    else this.#fail(entry, lostError(cause, this.address, effect, true));
   }
 
-  #failQueued(entry: Entry, cause: Error): void {
+  #fail(entry: Entry, error: DqliteError): void {
     this.#detach(entry);
-    entry.exchange.fail(lostError(cause, this.address, entry.exchange.effect, false));
+    entry.exchange.fail(error);
   }
 
   /** Fails a queued request without affecting the others. Canceling a request that was sent closes the connection. */
@@ -279,8 +272,7 @@ export class Channel {
     const at = this.#queue.indexOf(entry);
     if (at !== -1) {
       this.#queue.splice(at, 1);
-      this.#detach(entry);
-      entry.exchange.fail(cause);
+      this.#fail(entry, cause);
     } else if (this.#current === entry) {
       this.destroy(cause);
     }

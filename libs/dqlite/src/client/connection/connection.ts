@@ -128,12 +128,12 @@ export class DqliteConnection {
 
   /** `ended` means that an error aborted the transaction, and only ROLLBACK is accepted. */
   get transactionStatus(): TransactionStatus {
-    return this.#session?.transactionStatus ?? 'none';
+    return this.#session?.transaction.callerStatus ?? 'none';
   }
 
   /** @internal A unique identifier of the open transaction; undefined if there is none. */
   get transaction(): symbol | undefined {
-    return this.#session?.transaction;
+    return this.#session?.transaction.current;
   }
 
   /** Whether settings or temporary tables were left on the connection. */

@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
-import { MalformedMessage, type Response, type RowsPart } from '../../wire/index.js';
+import { encodeRequest, MalformedMessage, type Response, type RowsPart } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
 import type { Channel, Exchange } from './channel.js';
 import { failureError, type Effect } from './server-failure.js';
@@ -13,12 +13,18 @@ export interface QueryResult {
   readonly rows: SqlValue[][];
 }
 
+type ResponseOf<T extends Response['type']> = Extract<Response, { type: T }>;
+
 const EMPTY_RESULT: QueryResult = { columns: [], rows: [] };
 
 /** Callbacks for a response. Exactly one is called, once, as soon as the channel is free for the next request. */
 export interface Receiver<T> {
   readonly done: (result: T) => void;
   readonly failed: (error: unknown) => void;
+}
+
+export function encodeCommand(sql: string): Buffer {
+  return encodeRequest({ type: 'exec-sql', sql, parameters: [] });
 }
 
 /** Sends `frame` and resolves with its response. Rejects if the server reports a failure. */
@@ -28,7 +34,7 @@ export function requestOne<T extends Response['type']>(
   frame: Buffer,
   effect: Effect,
   deadline: Deadline,
-): Promise<Extract<Response, { type: T }>> {
+): Promise<ResponseOf<T>> {
   return new Promise((resolve, reject) => {
     sendForOne(channel, expected, frame, effect, deadline, { done: resolve, failed: reject });
   });
@@ -53,30 +59,14 @@ export function sendForOne<T extends Response['type']>(
   frame: Buffer,
   effect: Effect,
   deadline: Deadline,
-  receiver: Receiver<Extract<Response, { type: T }>>,
+  receiver: Receiver<ResponseOf<T>>,
 ): void {
-  let result: Extract<Response, { type: T }> | undefined;
-  let failure: DqliteError | undefined;
-  channel.submit({
-    frame,
-    effect,
-    deadline,
-    receive: (response) => {
-      if (isType(response, expected)) result = response;
-      else if (response.type !== 'failure') throw unexpected(response, expected);
-      else {
-        rejectWith(channel, response, effect, (error) => {
-          failure = error;
-        });
-      }
-      return true;
-    },
-    finished: () => {
-      if (result !== undefined) receiver.done(result);
-      else if (failure !== undefined) receiver.failed(failure);
-    },
-    fail: (error) => receiver.failed(failure ?? error),
-  });
+  let result: ResponseOf<T>;
+  const receive = (response: Response): boolean => {
+    result = expectType(response, expected);
+    return true;
+  };
+  submit(channel, frame, effect, deadline, receive, () => receiver.done(result), receiver.failed);
 }
 
 /** Like {@link requestRows}, but calls `receiver` synchronously when the last part arrives. */
@@ -88,31 +78,14 @@ export function sendForRows(
   receiver: Receiver<QueryResult>,
 ): void {
   let collected: QueryResult = EMPTY_RESULT;
-  let failure: DqliteError | undefined;
-  channel.submit({
-    frame,
-    effect,
-    deadline,
-    receive: (response) => {
-      if (response.type === 'rows') {
-        checkPart(response);
-        if (collected === EMPTY_RESULT)
-          collected = { columns: response.columns, rows: response.rows };
-        else for (const row of response.rows) collected.rows.push(row);
-        return response.done;
-      }
-      if (response.type !== 'failure') throw unexpected(response, 'rows');
-      rejectWith(channel, response, effect, (error) => {
-        failure = error;
-      });
-      return true;
-    },
-    finished: () => {
-      if (failure === undefined) receiver.done(collected);
-      else receiver.failed(failure);
-    },
-    fail: (error) => receiver.failed(failure ?? error),
-  });
+  const receive = (response: Response): boolean => {
+    const { columns, rows, done } = checkPart(expectType(response, 'rows'));
+    if (collected === EMPTY_RESULT) collected = { columns, rows };
+    else for (const row of rows) collected.rows.push(row);
+    return done;
+  };
+  const finished = (): void => receiver.done(collected);
+  submit(channel, frame, effect, deadline, receive, finished, receiver.failed);
 }
 
 /** Sends a query whose parts go to `sink` as they arrive. */
@@ -123,22 +96,39 @@ export function requestParts(
   deadline: Deadline,
   sink: { part(part: RowsPart): void; fail(error: DqliteError): void },
 ): Exchange {
+  const receive = (response: Response): boolean => {
+    const part = checkPart(expectType(response, 'rows'));
+    sink.part(part);
+    return part.done;
+  };
+  const failed = (error: DqliteError): void => sink.fail(error);
+  return submit(channel, frame, effect, deadline, receive, () => undefined, failed);
+}
+
+/** Sends one request. `receive` gets its responses unless the server reports a failure, which goes to `failed`. */
+function submit(
+  channel: Channel,
+  frame: Buffer,
+  effect: Effect,
+  deadline: Deadline,
+  receive: Exchange['receive'],
+  finished: Exchange['finished'],
+  failed: Exchange['fail'],
+): Exchange {
+  let failure: DqliteError | undefined;
   const exchange: Exchange = {
     frame,
     effect,
     deadline,
-    finished: () => undefined,
-    fail: (error) => sink.fail(error),
     receive: (response) => {
-      if (response.type === 'rows') {
-        checkPart(response);
-        sink.part(response);
-        return response.done;
-      }
-      if (response.type !== 'failure') throw unexpected(response, 'rows');
-      rejectWith(channel, response, effect, (error) => sink.fail(error));
+      if (response.type !== 'failure') return receive(response);
+      const { error, broken } = failureError(response, channel.address, effect);
+      failure = error;
+      if (broken) channel.destroy(new Error(`the node responded with '${response.message}'`));
       return true;
     },
+    finished: () => (failure === undefined ? finished() : failed(failure)),
+    fail: (error) => failed(failure ?? error),
   };
   channel.submit(exchange);
   return exchange;
@@ -180,28 +170,12 @@ export function requestAll(
 }
 
 /** If the column names fill a page, the server sends empty parts forever (dqlite-protocol.md, rule 12). */
-function checkPart(part: RowsPart): void {
+function checkPart(part: RowsPart): RowsPart {
   if (!part.done && part.rows.length === 0) throw new DqliteError('COLUMN_HEADER_TOO_LARGE', {});
+  return part;
 }
 
-function rejectWith(
-  channel: Channel,
-  failure: Extract<Response, { type: 'failure' }>,
-  effect: Effect,
-  reject: (error: DqliteError) => void,
-): void {
-  const { error, broken } = failureError(failure, channel.address, effect);
-  reject(error);
-  if (broken) channel.destroy(new Error(`the node responded with '${failure.message}'`));
-}
-
-function isType<T extends Response['type']>(
-  response: Response,
-  type: T,
-): response is Extract<Response, { type: T }> {
-  return response.type === type;
-}
-
-function unexpected(response: Response, expected: string): MalformedMessage {
-  return new MalformedMessage(`expected a '${expected}' response but received '${response.type}'`);
+function expectType<T extends Response['type']>(response: Response, type: T): ResponseOf<T> {
+  if (response.type === type) return response as ResponseOf<T>;
+  throw new MalformedMessage(`expected a '${type}' response but received '${response.type}'`);
 }

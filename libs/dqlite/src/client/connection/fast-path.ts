@@ -19,7 +19,7 @@ import {
   withOwnId,
 } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
-import type { WriteQueue } from './write-queue.js';
+import { mustQueue } from './write-queue.js';
 
 /** The parts of the session that the fast path shares with it. */
 export interface SessionParts {
@@ -29,32 +29,21 @@ export interface SessionParts {
   readonly transaction: TransactionState;
   readonly runner: StatementRunner;
   readonly lock: SessionLock;
-  readonly queue: WriteQueue;
   readonly brief: BriefTransactions;
 }
 
-/** The session's own methods, which continue if the server has lost a prepared statement. */
-export interface OrdinaryPath {
-  exec(
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-    deadline: Deadline,
-  ): Promise<ExecResult>;
-  query(
-    statement: Statement,
-    parameters: readonly SqlParameter[],
-    deadline: Deadline,
-  ): Promise<QueryResult>;
-}
+type OrdinaryRun<T> = (
+  statement: Statement,
+  parameters: readonly SqlParameter[],
+  deadline: Deadline,
+) => Promise<T>;
 
 export class FastPath {
-  readonly #parts: SessionParts;
-  readonly #session: OrdinaryPath;
-
-  constructor(parts: SessionParts, session: OrdinaryPath) {
-    this.#parts = parts;
-    this.#session = session;
-  }
+  /** @param session continues if the server has lost a prepared statement */
+  constructor(
+    private readonly parts: SessionParts,
+    private readonly session: { exec: OrdinaryRun<ExecResult>; query: OrdinaryRun<QueryResult> },
+  ) {}
 
   /**
    * Sends a plain write.
@@ -71,21 +60,18 @@ export class FastPath {
     if (statement.kind !== 'write' || statement.useQuery) return false;
     const frame = this.#tryLock('exec', statement, parameters);
     if (frame === undefined) return false;
-    const retry = (): Promise<ExecResult> => this.#session.exec(statement, parameters, deadline);
+    const retry = (): Promise<ExecResult> => this.session.exec(statement, parameters, deadline);
     const queueIfBusy = (reason: unknown): void => {
-      if (!this.#parts.queue.needsTransaction(statement, reason)) return receiver.failed(reason);
-      const { lock, brief } = this.#parts;
+      if (!mustQueue(this.parts.server, statement, reason)) return receiver.failed(reason);
+      const { lock, brief } = this.parts;
       lock
         .run(deadline, () => brief.runStatement(statement, parameters, deadline))
         .then(receiver.done, receiver.failed);
     };
-    const { done, failed } = this.#unlocking(
-      statement,
-      { ...receiver, failed: queueIfBusy },
-      retry,
-    );
-    sendForOne(this.#parts.channel, 'result', frame, 'durable', deadline, {
-      done: (result) => done(withOwnId(statement, result, this.#parts.server.isPinned)),
+    const queuing = { ...receiver, failed: queueIfBusy };
+    const { done, failed } = this.#unlocking(statement, queuing, retry);
+    sendForOne(this.parts.channel, 'result', frame, 'durable', deadline, {
+      done: (result) => done(withOwnId(statement, result, this.parts.server.isPinned)),
       failed,
     });
     return true;
@@ -101,9 +87,9 @@ export class FastPath {
     if (statement.kind !== 'read') return false;
     const frame = this.#tryLock('query', statement, parameters);
     if (frame === undefined) return false;
-    const retry = (): Promise<QueryResult> => this.#session.query(statement, parameters, deadline);
+    const retry = (): Promise<QueryResult> => this.session.query(statement, parameters, deadline);
     const { done, failed } = this.#unlocking(statement, receiver, retry);
-    sendForRows(this.#parts.channel, frame, 'none', deadline, {
+    sendForRows(this.parts.channel, frame, 'none', deadline, {
       done: (result) => done(withWrittenNames(statement, result)),
       failed,
     });
@@ -119,23 +105,23 @@ export class FastPath {
     statement: Statement,
     parameters: readonly SqlParameter[],
   ): Buffer | undefined {
-    if (!this.#parts.lock.isFree || this.#parts.transaction.status !== 'none') return undefined;
-    const frame = this.#parts.frames.ready(type, statement, parameters);
-    return frame !== undefined && this.#parts.lock.tryAcquire() ? frame : undefined;
+    if (!this.parts.lock.isFree || this.parts.transaction.status !== 'none') return undefined;
+    const frame = this.parts.frames.ready(type, statement, parameters);
+    return frame !== undefined && this.parts.lock.tryAcquire() ? frame : undefined;
   }
 
   /** Wraps `receiver` so that the lock is released before it is called. */
   #unlocking<T>(statement: Statement, receiver: Receiver<T>, retry: () => Promise<T>): Receiver<T> {
     return {
       done: (result) => {
-        this.#parts.runner.succeeded(statement);
-        this.#parts.lock.release();
+        this.parts.runner.succeeded(statement);
+        this.parts.lock.release();
         receiver.done(result);
       },
       failed: (reason) => {
-        this.#parts.lock.release();
+        this.parts.lock.release();
         if (!isStatementMissing(reason)) return receiver.failed(reason);
-        this.#parts.frames.clearCache();
+        this.parts.frames.clearCache();
         retry().then(receiver.done, receiver.failed);
       },
     };

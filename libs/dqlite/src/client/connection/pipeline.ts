@@ -1,17 +1,11 @@
 /** Sends the statements of one or more callers at once, and matches the responses to them. */
 import { DqliteError, isDqliteError, toError } from '../../errors/index.js';
-import {
-  canCompare,
-  type ChainLink,
-  encodeLink,
-  encodeRequest,
-  SKIPPED,
-} from '../../wire/index.js';
+import { canCompare, type ChainLink, encodeLink, SKIPPED } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
 import { withWrittenNames } from '../../sql/quoted-names.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
-import { type Reply, requestAll } from './exchanges.js';
+import { encodeCommand, type Reply, requestAll } from './exchanges.js';
 import { atStatement, RowCounter, type Step, type StepResult } from './sequence.js';
 import { failureError, type Effect, type ServerFailure } from './server-failure.js';
 import { REFRESH_SCHEMA } from './statement-frames.js';
@@ -259,8 +253,4 @@ function linkOf(step: Step, isFirst: boolean, isContinuation: boolean): ChainLin
     expectedCount: step.expectAffected,
     expectedRows: step.expectRows && canCompare(step.expectRows) ? step.expectRows : undefined,
   };
-}
-
-export function encodeCommand(sql: string): Buffer {
-  return encodeRequest({ type: 'exec-sql', sql, parameters: [] });
 }

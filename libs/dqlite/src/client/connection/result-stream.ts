@@ -3,27 +3,15 @@
  * row.
  */
 import type { Deadline } from '../deadline.js';
-import type { Channel } from './channel.js';
 import { requestParts, type QueryResult } from './exchanges.js';
-import { RowBuffer, type StreamedRow } from './row-buffer.js';
+import { RowBuffer, type RowSource, type StreamedRow } from './row-buffer.js';
 import type { Effect } from './server-failure.js';
 
-/**
- * How many typical rows are buffered for a slow consumer, at most 32 MiB. More costs memory; fewer makes the server
- * wait, which is unsafe (dqlite-protocol.md, rule 13).
- */
-const BUFFERED_ROWS = 16_384;
-
-export interface ResultStreamOptions {
-  readonly channel: Channel;
+export interface ResultStreamOptions extends RowSource {
   readonly frame: Buffer;
   readonly effect: Effect;
   /** Applies to each wait for rows, not to the whole stream. */
   readonly deadline: Deadline;
-  /** Whether another statement is waiting for the connection, in which case no backpressure is applied. */
-  readonly hasWaiters: () => boolean;
-  /** Called when the last row has arrived, even if it has not been consumed yet. */
-  readonly onArrived: () => void;
   /** Whether the connection must stay open if the consumer stops early, because it has an open transaction. */
   readonly keepConnection: () => boolean;
 }
@@ -40,14 +28,7 @@ export async function* streamResult(
   options: ResultStreamOptions,
 ): AsyncGenerator<QueryResult, void, undefined> {
   const { channel, frame, effect, deadline } = options;
-  const buffer = new RowBuffer({
-    highWaterRows: BUFFERED_ROWS,
-    onFull: () => {
-      if (!options.hasWaiters()) channel.pause();
-    },
-    onDrained: () => channel.resume(),
-    onArrived: options.onArrived,
-  });
+  const buffer = new RowBuffer(options);
   const exchange = requestParts(channel, frame, effect, deadline, buffer);
   try {
     for (;;) {

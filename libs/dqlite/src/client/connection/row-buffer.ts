@@ -2,6 +2,7 @@
 import { DqliteError } from '../../errors/index.js';
 import { StoredText, type SqlValue } from '../../values.js';
 import type { RowsPart } from '../../wire/index.js';
+import type { Channel } from './channel.js';
 
 /** A row of a streamed result with the names of its columns. */
 export interface StreamedRow {
@@ -9,6 +10,19 @@ export interface StreamedRow {
   readonly row: SqlValue[];
 }
 
+export interface RowSource {
+  readonly channel: Channel;
+  /** Whether another statement is waiting for the connection, in which case no backpressure is applied. */
+  readonly hasWaiters: () => boolean;
+  /** Called when the last row has arrived, even if it has not been consumed yet. */
+  readonly onArrived: () => void;
+}
+
+/**
+ * How many typical rows are buffered for a slow consumer, at most 32 MiB. More costs memory; fewer makes the server
+ * wait, which is unsafe (dqlite-protocol.md, rule 13).
+ */
+const BUFFERED_ROWS = 16_384;
 /** A row counts toward the limit once for each multiple of this size, and at least once. */
 const TYPICAL_ROW_BYTES = 2048;
 
@@ -24,22 +38,8 @@ export class RowBuffer {
   #done = false;
   #error: DqliteError | undefined;
   #wake: (() => void) | undefined;
-  readonly #highWaterRows: number;
-  readonly #onFull: () => void;
-  readonly #onDrained: () => void;
-  readonly #onArrived: () => void;
 
-  constructor(options: {
-    readonly highWaterRows: number;
-    readonly onFull: () => void;
-    readonly onDrained: () => void;
-    readonly onArrived: () => void;
-  }) {
-    this.#highWaterRows = options.highWaterRows;
-    this.#onFull = options.onFull;
-    this.#onDrained = options.onDrained;
-    this.#onArrived = options.onArrived;
-  }
+  constructor(private readonly source: RowSource) {}
 
   /** Whether the whole result has arrived, or has failed. */
   get isComplete(): boolean {
@@ -50,8 +50,9 @@ export class RowBuffer {
     this.#inbox.push(part);
     this.#waitingRows += weightOf(part);
     this.#done = part.done;
-    if (this.#done) this.#onArrived();
-    else if (this.#waitingRows >= this.#highWaterRows) this.#onFull();
+    if (this.#done) this.source.onArrived();
+    else if (this.#waitingRows >= BUFFERED_ROWS && !this.source.hasWaiters())
+      this.source.channel.pause();
     this.#wake?.();
   }
 
@@ -76,9 +77,9 @@ export class RowBuffer {
       }
       const part = this.#outbox.pop();
       if (part !== undefined) {
-        const wasFull = this.#waitingRows >= this.#highWaterRows;
+        const wasFull = this.#waitingRows >= BUFFERED_ROWS;
         this.#waitingRows -= weightOf(part);
-        if (wasFull && this.#waitingRows < this.#highWaterRows) this.#onDrained();
+        if (wasFull && this.#waitingRows < BUFFERED_ROWS) this.source.channel.resume();
         return part;
       }
       if (this.#error !== undefined) throw this.#error;

@@ -5,7 +5,8 @@ import { classify } from '../../sql/statement.js';
 import type { BriefTransactions } from './brief-transaction.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
-import { encodeCommand, type EncodedStep, type Outcome, Pipeline } from './pipeline.js';
+import { encodeCommand } from './exchanges.js';
+import { type EncodedStep, type Outcome, Pipeline } from './pipeline.js';
 import {
   atStatement,
   mainStatement,

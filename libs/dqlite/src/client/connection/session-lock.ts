@@ -6,16 +6,14 @@ import type { Channel } from './channel.js';
 import type { TransactionState } from './transaction-state.js';
 
 export class SessionLock {
-  readonly #channel: Channel;
-  readonly #transaction: TransactionState;
   readonly #lock = new FifoLock('A statement waiting for the connection');
   /** Increases each time a caller releases the connection. */
   #generation = 0;
 
-  constructor(channel: Channel, transaction: TransactionState) {
-    this.#channel = channel;
-    this.#transaction = transaction;
-  }
+  constructor(
+    private readonly channel: Channel,
+    private readonly transaction: TransactionState,
+  ) {}
 
   /** Whether no statement holds the lock or waits for it. */
   get isFree(): boolean {
@@ -39,14 +37,14 @@ export class SessionLock {
    */
   async acquire(deadline: Deadline): Promise<void> {
     if (this.tryAcquire()) return;
-    const { current } = this.#transaction;
+    const { current } = this.transaction;
     const generation = this.#generation;
-    this.#channel.resume();
+    this.channel.resume();
     await this.#lock.acquire(deadline);
-    const hasEnded = current !== undefined && current !== this.#transaction.current;
+    const hasEnded = current !== undefined && current !== this.transaction.current;
     if (!hasEnded && generation === this.#generation) return;
     this.release();
-    throw new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
+    throw new DqliteError('TRANSACTION_ENDED', { address: this.channel.address });
   }
 
   release(): void {

@@ -20,7 +20,7 @@ import { EMPTY_RESULT, needsSavepoint, type Sequence, type StepResult } from './
 import { SequenceRunner } from './sequence-runner.js';
 import { SessionLock } from './session-lock.js';
 import { holdSchema } from './stable-schema.js';
-import type { SchemaGeneration } from './statement-cache.js';
+import { type SchemaGeneration, StatementCache } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
 import {
   CLEAN_UP_MS,
@@ -29,9 +29,9 @@ import {
   type ExecResult,
   withOwnId,
 } from './statement-runner.js';
-import { TransactionState, type TransactionStatus } from './transaction-state.js';
+import { TransactionState } from './transaction-state.js';
 import { journalInMemory, sendBatch, type PreparedWrite } from './write-batch.js';
-import { ENABLE_EXTENSIONS, type Grant, WriteQueue } from './write-queue.js';
+import { ENABLE_EXTENSIONS, mustQueue } from './write-queue.js';
 
 /** The writes of one batch. */
 export interface BatchRequest {
@@ -60,13 +60,12 @@ const LAST_CHANGE = classify('SELECT last_insert_rowid(), changes()');
 export class SqlSession {
   readonly fastPath: FastPath;
   readonly server: Capabilities;
+  readonly transaction = new TransactionState();
   readonly #channel: Channel;
   readonly #frames: StatementFrames;
-  readonly #transaction = new TransactionState();
   readonly #runner: StatementRunner;
   readonly #lock: SessionLock;
   readonly #brief: BriefTransactions;
-  readonly #queue: WriteQueue;
   readonly #sequences: SequenceRunner;
   readonly #checked: CheckedStatements;
   /** Whether a write with a savepoint has begun a batch on this connection. From then on, such writes may join any batch. */
@@ -74,58 +73,29 @@ export class SqlSession {
 
   constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
     this.#channel = channel;
-    this.server = new Capabilities(channel);
-    this.#frames = new StatementFrames(channel, this.server, schema, preparedStatements);
-    this.#queue = new WriteQueue(channel, this.server);
-    this.#runner = new StatementRunner(
+    const transaction = this.transaction;
+    const server = (this.server = new Capabilities(channel));
+    const cache = new StatementCache(preparedStatements, schema);
+    const frames = (this.#frames = new StatementFrames(channel, server, cache));
+    const runner = (this.#runner = new StatementRunner(
       channel,
-      this.server,
-      this.#frames,
+      server,
+      frames,
       schema,
-      this.#transaction,
-      this.#queue,
-    );
-    this.#lock = new SessionLock(channel, this.#transaction);
-    this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
-    this.#checked = new CheckedStatements(this.#runner, this.#transaction, this.#brief);
-    this.#sequences = new SequenceRunner(
-      channel,
-      this.server,
-      this.#frames,
-      this.#runner,
-      this.#transaction,
-      this.#brief,
-    );
+      transaction,
+    ));
+    const lock = (this.#lock = new SessionLock(channel, transaction));
+    const brief = (this.#brief = new BriefTransactions(channel, runner, transaction));
+    this.#checked = new CheckedStatements(runner, transaction, brief);
+    this.#sequences = new SequenceRunner(channel, server, frames, runner, transaction, brief);
     this.fastPath = new FastPath(
-      {
-        channel,
-        server: this.server,
-        frames: this.#frames,
-        transaction: this.#transaction,
-        runner: this.#runner,
-        lock: this.#lock,
-        queue: this.#queue,
-        brief: this.#brief,
-      },
+      { channel, server, frames, transaction, runner, lock, brief },
       this,
     );
   }
 
   get address(): string {
     return this.#channel.address;
-  }
-
-  get transactionStatus(): TransactionStatus {
-    return this.#transaction.callerStatus;
-  }
-
-  /** A unique identifier of the open transaction; undefined if there is none. */
-  get transaction(): symbol | undefined {
-    return this.#transaction.current;
-  }
-
-  get grant(): Grant {
-    return this.#transaction.grant;
   }
 
   /** Whether no statement is running or waiting. */
@@ -140,8 +110,8 @@ export class SqlSession {
 
   /** Identifies the read transaction or the query that holds a snapshot now; undefined when there is none. */
   get snapshot(): unknown {
-    if (this.#transaction.hasWritten) return undefined;
-    if (this.#transaction.status === 'open') return this.#transaction.current;
+    if (this.transaction.hasWritten) return undefined;
+    if (this.transaction.status === 'open') return this.transaction.current;
     const { outstanding } = this.#channel;
     return outstanding?.effect === 'none' ? outstanding : undefined;
   }
@@ -151,10 +121,10 @@ export class SqlSession {
   }
 
   get writeLock(): 'held' | 'waiting' | undefined {
-    if (this.#transaction.status === 'open') return this.#transaction.isWriter ? 'held' : undefined;
+    if (this.transaction.status === 'open') return this.transaction.isWriter ? 'held' : undefined;
     const { outstanding } = this.#channel;
     if (outstanding?.effect === 'durable') return 'held';
-    return outstanding !== undefined && this.#transaction.isWriter ? 'waiting' : undefined;
+    return outstanding !== undefined && this.transaction.isWriter ? 'waiting' : undefined;
   }
 
   /** Makes a fresh connection safe to use (dqlite-protocol.md, rule 3). */
@@ -165,7 +135,7 @@ export class SqlSession {
     await this.#runner.command(classify('PRAGMA cache_spill=0'), [], deadline);
     // Do not overwrite the pages that a delete frees, because the Raft log would have to hold all of them.
     await this.query(classify('PRAGMA secure_delete=FAST'), [], deadline);
-    this.#runner.clearTaint();
+    this.#runner.isTainted = false;
   }
 
   /** Finds out whether the server is the pinned engine, which alone has the extensions. */
@@ -178,7 +148,7 @@ export class SqlSession {
     if (this.server.isPinned && maxRetainedPages !== undefined) {
       const pragma = classify(`PRAGMA microcluster_max_retained_pages=${maxRetainedPages}`);
       await this.#runner.command(pragma, [], deadline);
-      this.#runner.clearTaint();
+      this.#runner.isTainted = false;
     }
   }
 
@@ -243,7 +213,7 @@ export class SqlSession {
     return this.#lock.run(deadline, async () => {
       this.#requireUsable(steps[0].statement);
       const { lastWrite } = this.#checked;
-      lastWrite.checkSequence(steps, this.#transaction.status === 'open');
+      lastWrite.checkSequence(steps, this.transaction.status === 'open');
       const results = await this.#sequences.run(steps, deadline);
       for (const [at, { statement }] of steps.entries())
         lastWrite.record(statement, results[at] ?? EMPTY_RESULT);
@@ -253,7 +223,7 @@ export class SqlSession {
 
   /** Whether the connection is idle and has no open transaction. */
   get isFree(): boolean {
-    return this.#lock.isFree && this.#transaction.status === 'none';
+    return this.#lock.isFree && this.transaction.status === 'none';
   }
 
   /**
@@ -321,7 +291,7 @@ export class SqlSession {
 
   async #sendBatch({ first, verify, writes, deadline }: BatchRequest): Promise<readonly Outcome[]> {
     const all = [...first, ...writes];
-    for (const { statement } of all.flat()) this.#transaction.sending(statement);
+    for (const { statement } of all.flat()) this.transaction.sending(statement);
     const outcomes = await sendBatch(new Pipeline(this.#channel, this.server), all, deadline);
     for (const { error } of outcomes.slice(0, first.length)) {
       if (error !== undefined) throw error;
@@ -347,7 +317,7 @@ export class SqlSession {
     }
     await this.#lock.acquire(deadline);
     let holdsLock = true;
-    const releaseSchema = holdSchema(this.#channel, this.server, this.#transaction, statement);
+    const releaseSchema = holdSchema(this.#channel, this.server, this.transaction, statement);
     const release = async (): Promise<void> => {
       if (releaseSchema) await releaseSchema();
       if (holdsLock) this.#lock.release();
@@ -355,7 +325,7 @@ export class SqlSession {
     };
     try {
       this.#check(statement, parameters);
-      const effect = this.#transaction.effectOf(statement);
+      const effect = this.transaction.effectOf(statement);
       const frame = await this.#frames.build('query', statement, parameters, effect, deadline);
       const parts = streamResult({
         channel: this.#channel,
@@ -365,7 +335,7 @@ export class SqlSession {
         hasWaiters: () => this.#lock.hasWaiters,
         // Release the connection early, because the consumer's loop may need the connection for other statements.
         onArrived: () => void release(),
-        keepConnection: () => this.#transaction.status === 'open',
+        keepConnection: () => this.transaction.status === 'open',
       });
       for await (const part of parts) yield withWrittenNames(statement, part);
     } catch (error) {
@@ -379,12 +349,12 @@ export class SqlSession {
   /** Throws if the statement must not be sent now. */
   #check(statement: Statement, parameters: readonly SqlParameter[]): void {
     this.#requireUsable(statement);
-    this.#checked.lastWrite.check(statement, this.#transaction.status === 'open');
+    this.#checked.lastWrite.check(statement, this.transaction.status === 'open');
     this.#frames.check(statement, parameters);
   }
 
   #requireUsable({ kind }: Statement): void {
-    if (this.#transaction.status === 'ended' && kind !== 'rollback') {
+    if (this.transaction.status === 'ended' && kind !== 'rollback') {
       throw new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
     }
   }
@@ -395,7 +365,7 @@ export class SqlSession {
     try {
       return await this.#runner.command(...call);
     } catch (error) {
-      if (this.#transaction.status !== 'none' || !this.#queue.needsTransaction(statement, error))
+      if (this.transaction.status !== 'none' || !mustQueue(this.server, statement, error))
         throw error;
       return this.#brief.runStatement(...call);
     }
@@ -407,7 +377,7 @@ export class SqlSession {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
-    const releaseSchema = holdSchema(this.#channel, this.server, this.#transaction, statement);
+    const releaseSchema = holdSchema(this.#channel, this.server, this.transaction, statement);
     if (releaseSchema)
       return this.#runner.rows(statement, parameters, deadline).finally(releaseSchema);
     if (!statement.needsTransaction) return this.#runner.rows(statement, parameters, deadline);
@@ -422,7 +392,7 @@ export class SqlSession {
     deadline: Deadline,
     run: () => Promise<T>,
   ): Promise<T> {
-    if (!statement.needsTransaction || this.#transaction.status === 'open') return run();
+    if (!statement.needsTransaction || this.transaction.status === 'open') return run();
     return this.#brief.run(deadline, run);
   }
 
@@ -432,7 +402,7 @@ export class SqlSession {
    */
   async release(): Promise<void> {
     this.#lock.invalidateWaiters();
-    if (this.#transaction.status === 'none') return;
+    if (this.transaction.status === 'none') return;
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
     try {
       await this.#lock.run(deadline, () => this.#brief.rollBackQuietly(deadline));

@@ -3,17 +3,16 @@
  * send the values of the new columns under the names of the old ones.
  */
 import { toError } from '../../errors/index.js';
-import { encodeRequest } from '../../wire/index.js';
 import { Deadline } from '../deadline.js';
 import type { Statement } from '../../sql/statement.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
-import { requestOne } from './exchanges.js';
+import { encodeCommand, requestOne } from './exchanges.js';
 import { CLEAN_UP_MS } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
 
-const BEGIN = encodeRequest({ type: 'exec-sql', sql: 'BEGIN', parameters: [] });
-const ROLLBACK = encodeRequest({ type: 'exec-sql', sql: 'ROLLBACK', parameters: [] });
+const BEGIN = encodeCommand('BEGIN');
+const ROLLBACK = encodeCommand('ROLLBACK');
 
 /**
  * Opens a read transaction if the statement needs one. `transaction` does not record it, so a lost read can still be

@@ -8,24 +8,15 @@ export interface SchemaGeneration {
   value: number;
 }
 
-/** How to send a statement. */
-export type Preparation =
-  | { readonly action: 'use'; readonly id: number }
-  /** This is the second use, so the statement is worth preparing. */
-  | { readonly action: 'prepare' }
-  | { readonly action: 'send-text' };
-
-/** Marks a statement that was seen once and is not prepared yet. */
-const SEEN = -1;
-
-const SEND_TEXT: Preparation = { action: 'send-text' };
-const PREPARE: Preparation = { action: 'prepare' };
+/** How to send a statement: by its id, or as text. At its second use, it is worth preparing. */
+export type Preparation = number | 'send-text' | 'prepare';
 
 export class StatementCache {
   readonly #capacity: number;
   readonly #schema: SchemaGeneration;
   #generation: number;
-  readonly #ids = new Map<string, number>();
+  /** A statement that was seen once has no id yet. */
+  readonly #ids = new Map<string, number | 'prepare'>();
   #stale: number[] = [];
 
   /** @param capacity the number of statements to cache; 0 disables preparing. Each one uses memory on the server. */
@@ -37,22 +28,20 @@ export class StatementCache {
 
   /** Decides how to run `sql`, and counts it as used. */
   next(sql: string): Preparation {
-    if (this.#capacity === 0) return SEND_TEXT;
+    if (this.#capacity === 0) return 'send-text';
     if (this.#generation !== this.#schema.value) this.clear();
     const id = this.#ids.get(sql);
     if (id === undefined) {
-      this.#put(sql, SEEN);
-      return SEND_TEXT;
+      this.#put(sql, 'prepare');
+      return 'send-text';
     }
-    if (id === SEEN) return PREPARE;
-    this.#ids.delete(sql);
-    this.#ids.set(sql, id);
-    return { action: 'use', id };
+    if (id !== 'prepare') this.#put(sql, id);
+    return id;
   }
 
   /** Whether `sql` has a valid prepared statement. */
   has(sql: string): boolean {
-    return this.#generation === this.#schema.value && (this.#ids.get(sql) ?? SEEN) !== SEEN;
+    return this.#generation === this.#schema.value && typeof this.#ids.get(sql) === 'number';
   }
 
   prepared(sql: string, id: number): void {
@@ -72,18 +61,18 @@ export class StatementCache {
 
   /** Empties the cache and marks all statement ids as stale. */
   clear(): void {
-    for (const id of this.#ids.values()) if (id !== SEEN) this.#stale.push(id);
+    for (const id of this.#ids.values()) if (id !== 'prepare') this.#stale.push(id);
     this.#ids.clear();
     this.#generation = this.#schema.value;
   }
 
-  #put(sql: string, id: number): void {
+  #put(sql: string, id: number | 'prepare'): void {
     this.#ids.delete(sql);
     this.#ids.set(sql, id);
     if (this.#ids.size <= this.#capacity) return;
     for (const [oldest, oldestId] of this.#ids) {
       this.#ids.delete(oldest);
-      if (oldestId !== SEEN) this.#stale.push(oldestId);
+      if (oldestId !== 'prepare') this.#stale.push(oldestId);
       return;
     }
   }

@@ -9,37 +9,24 @@ import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestAll, requestOne, requestRows } from './exchanges.js';
 import type { Effect } from './server-failure.js';
-import { StatementCache, type SchemaGeneration } from './statement-cache.js';
+import type { StatementCache } from './statement-cache.js';
 
 /** Reading any table makes a server reload the schema that it has cached for the connection. */
-export const REFRESH_SCHEMA = encodeRequest({
-  type: 'query-sql',
-  sql: 'SELECT 1 FROM sqlite_master LIMIT 1',
-  parameters: [],
-});
+export const REFRESH_SCHEMA = encodeStatement('query', 'SELECT 1 FROM sqlite_master LIMIT 1', []);
 
 /** A long sequence must not prepare more statements than the cache is likely to keep. */
 const MAX_PREPARED_AT_ONCE = 32;
 
 export class StatementFrames {
-  readonly #channel: Channel;
-  readonly #cache: StatementCache;
-  readonly #server: Capabilities;
-
   constructor(
-    channel: Channel,
-    server: Capabilities,
-    schema: SchemaGeneration,
-    preparedStatements: number,
-  ) {
-    this.#channel = channel;
-    this.#server = server;
-    this.#cache = new StatementCache(preparedStatements, schema);
-  }
+    private readonly channel: Channel,
+    private readonly server: Capabilities,
+    private readonly cache: StatementCache,
+  ) {}
 
   /** Drops all prepared statements. */
   clearCache(): void {
-    this.#cache.clear();
+    this.cache.clear();
   }
 
   /** Rejects a wrong number of parameters, because the server would silently bind NULL (dqlite-protocol.md, rule 6). */
@@ -47,7 +34,7 @@ export class StatementFrames {
     if (this.accepts(statement, parameters)) return;
     const [given, expected] = [parameters.length, statement.parameterCount];
     if (given !== expected) throw new DqliteError('PARAMETER_COUNT', { given, expected });
-    const { address } = this.#channel;
+    const { address } = this.channel;
     throw new DqliteError('TOO_MANY_PARAMETERS', { count: given, address, limit: MAX_PARAMETERS });
   }
 
@@ -61,12 +48,12 @@ export class StatementFrames {
     parameters: readonly SqlParameter[],
   ): Buffer | undefined {
     const { sentSql: sql } = statement;
-    if (!this.accepts(statement, parameters) || this.#server.needsRefresh(statement))
+    if (!this.accepts(statement, parameters) || this.server.needsRefresh(statement))
       return undefined;
-    if (!this.#server.canPrepare(statement)) return encodeStatement(type, sql, parameters);
-    const preparation = this.#cache.next(sql);
-    if (preparation.action === 'prepare' || this.#cache.hasStale) return undefined;
-    return encodeStatement(type, preparation.action === 'use' ? preparation.id : sql, parameters);
+    if (!this.server.canPrepare(statement)) return encodeStatement(type, sql, parameters);
+    const preparation = this.cache.next(sql);
+    if (preparation === 'prepare' || this.cache.hasStale) return undefined;
+    return encodeStatement(type, preparation === 'send-text' ? sql : preparation, parameters);
   }
 
   /** Whether {@link check} would pass. */
@@ -75,14 +62,17 @@ export class StatementFrames {
   }
 
   isPrepared({ sentSql }: Statement): boolean {
-    return this.#cache.has(sentSql);
+    return this.cache.has(sentSql);
   }
 
   /** Encodes a checked statement for a pipeline: by id if it is prepared, and otherwise as text. */
   encode({ sentSql: sql, useQuery }: Statement, parameters: readonly SqlParameter[]): Buffer {
-    const preparation = this.#cache.has(sql) ? this.#cache.next(sql) : undefined;
-    const id = preparation?.action === 'use' ? preparation.id : undefined;
-    return encodeStatement(useQuery ? 'query' : 'exec', id ?? sql, parameters);
+    const id = this.cache.has(sql) ? this.cache.next(sql) : undefined;
+    return encodeStatement(
+      useQuery ? 'query' : 'exec',
+      typeof id === 'number' ? id : sql,
+      parameters,
+    );
   }
 
   /** Counts the statements as used, and prepares those that recur, in at most one round trip. */
@@ -93,21 +83,20 @@ export class StatementFrames {
   ): Promise<void> {
     const recurring = new Set<string>();
     for (const { statement } of steps) {
-      if (!this.#server.canPrepare(statement)) continue;
-      if (this.#cache.next(statement.sentSql).action === 'prepare')
-        recurring.add(statement.sentSql);
+      if (!this.server.canPrepare(statement)) continue;
+      if (this.cache.next(statement.sentSql) === 'prepare') recurring.add(statement.sentSql);
     }
     const texts = [...recurring].slice(0, MAX_PREPARED_AT_ONCE);
     const frames = [
       ...texts.map((sql) => encodeRequest({ type: 'prepare', sql })),
-      ...this.#cache.takeStale().map((id) => encodeRequest({ type: 'finalize', statement: id })),
+      ...this.cache.takeStale().map((id) => encodeRequest({ type: 'finalize', statement: id })),
     ];
     if (frames.length === 0) return;
-    const replies = await requestAll(this.#channel, frames, effect, deadline);
+    const replies = await requestAll(this.channel, frames, effect, deadline);
     for (const [at, sql] of texts.entries()) {
       const response = replies[at]?.response;
       // Ignore a failed prepare. Executing the statement reports the error.
-      if (response?.type === 'statement') this.#cache.prepared(sql, response.id);
+      if (response?.type === 'statement') this.cache.prepared(sql, response.id);
     }
   }
 
@@ -124,32 +113,22 @@ export class StatementFrames {
     deadline: Deadline,
   ): Promise<Buffer> {
     const { sentSql: sql } = statement;
-    if (type === 'query' && this.#server.needsRefresh(statement))
-      await requestRows(
-        this.#channel,
-        REFRESH_SCHEMA,
-        effect === 'durable' ? 'none' : effect,
-        deadline,
-      );
-    const id = this.#server.canPrepare(statement)
-      ? await this.#preparedId(sql, effect, deadline)
-      : undefined;
-    return encodeStatement(type, id ?? sql, parameters);
-  }
-
-  async #preparedId(sql: string, effect: Effect, deadline: Deadline): Promise<number | undefined> {
-    const preparation = this.#cache.next(sql);
+    // The preliminary requests commit nothing.
     const lost: Effect = effect === 'durable' ? 'none' : effect;
-    for (const id of this.#cache.takeStale()) {
+    if (type === 'query' && this.server.needsRefresh(statement))
+      await requestRows(this.channel, REFRESH_SCHEMA, lost, deadline);
+    if (!this.server.canPrepare(statement)) return encodeStatement(type, sql, parameters);
+    const preparation = this.cache.next(sql);
+    for (const id of this.cache.takeStale()) {
       const frame = encodeRequest({ type: 'finalize', statement: id });
-      await requestOne(this.#channel, 'empty', frame, lost, deadline);
+      await requestOne(this.channel, 'empty', frame, lost, deadline);
     }
-    if (preparation.action === 'use') return preparation.id;
-    if (preparation.action === 'send-text') return undefined;
+    if (preparation !== 'prepare')
+      return encodeStatement(type, preparation === 'send-text' ? sql : preparation, parameters);
     const frame = encodeRequest({ type: 'prepare', sql });
-    const { id } = await requestOne(this.#channel, 'statement', frame, lost, deadline);
-    this.#cache.prepared(sql, id);
-    return id;
+    const { id } = await requestOne(this.channel, 'statement', frame, lost, deadline);
+    this.cache.prepared(sql, id);
+    return encodeStatement(type, id, parameters);
   }
 }
 

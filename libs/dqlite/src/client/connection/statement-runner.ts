@@ -2,18 +2,17 @@
 import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
-import { encodeRequest } from '../../wire/index.js';
 import { Deadline } from '../deadline.js';
 import { withWrittenNames } from '../../sql/quoted-names.js';
 import { classify, type Statement } from '../../sql/statement.js';
 import type { Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
-import { requestOne, requestRows, type QueryResult } from './exchanges.js';
+import { encodeCommand, requestOne, requestRows, type QueryResult } from './exchanges.js';
 import { hasRows, NO_STATEMENT } from './server-failure.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import type { StatementFrames } from './statement-frames.js';
 import type { TransactionState } from './transaction-state.js';
-import { grantOf, type WriteQueue } from './write-queue.js';
+import { confirmGrant, grantOf } from './write-queue.js';
 
 /** The result of a statement that returns no rows. */
 export interface ExecResult {
@@ -39,13 +38,13 @@ const NO_COLUMNS = 'not an error';
 const SQLITE_ERROR = 1;
 
 const BEGIN = classify('BEGIN');
-const ROLLBACK = classify('ROLLBACK');
 
 /** The caller must hold the session lock. */
 export class StatementRunner {
   /** When the last write transaction began, on the `performance.now()` clock. */
   lockedAt = -Infinity;
-  #isTainted = false;
+  /** Whether settings or temporary tables were left on the connection. */
+  isTainted = false;
   #changedSchema = false;
 
   constructor(
@@ -54,18 +53,7 @@ export class StatementRunner {
     private readonly frames: StatementFrames,
     private readonly schema: SchemaGeneration,
     private readonly transaction: TransactionState,
-    private readonly queue: WriteQueue,
   ) {}
-
-  /** Whether settings or temporary tables were left on the connection. */
-  get isTainted(): boolean {
-    return this.#isTainted;
-  }
-
-  /** Accepts the connection's current settings as its clean state. */
-  clearTaint(): void {
-    this.#isTainted = false;
-  }
 
   /** Runs a statement and discards any rows. */
   async command(
@@ -78,8 +66,7 @@ export class StatementRunner {
       return NO_RESULT;
     }
     if (this.#needsNoResponse(statement)) {
-      const { sql } = statement;
-      this.channel.notify(encodeRequest({ type: 'exec-sql', sql, parameters: [] }));
+      this.channel.notify(encodeCommand(statement.sql));
       this.succeeded(statement);
       return NO_RESULT;
     }
@@ -121,7 +108,7 @@ export class StatementRunner {
 
   async #granted({ rowsAffected }: ExecResult, sentAt: number, deadline: Deadline): Promise<void> {
     // The leader limits every pause in a brief transaction, so it needs no confirmation.
-    if (!this.transaction.isBrief) await this.queue.confirm(rowsAffected, sentAt, deadline);
+    if (!this.transaction.isBrief) await confirmGrant(this.channel, rowsAffected, sentAt, deadline);
     this.transaction.grant = grantOf(rowsAffected);
     if (this.transaction.isWriter) this.lockedAt = performance.now();
   }
@@ -157,7 +144,7 @@ export class StatementRunner {
   /** Records the effects of a successful statement. */
   succeeded(statement: Statement): void {
     this.transaction.succeeded(statement);
-    if (statement.taints) this.#isTainted = true;
+    if (statement.taints) this.isTainted = true;
     if (statement.kind === 'ddl') {
       this.schema.value++;
       this.#changedSchema = true;
@@ -180,15 +167,13 @@ export class StatementRunner {
     if (!isDqliteError(error, 'CONSTRAINT', 'SQL', 'DISK_FULL')) return;
     if (statement === BEGIN) return;
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
-    const frame = encodeRequest({ type: 'exec-sql', sql: BEGIN.sql, parameters: [] });
     try {
-      await requestOne(this.channel, 'result', frame, 'none', deadline);
+      await requestOne(this.channel, 'result', encodeCommand('BEGIN'), 'none', deadline);
     } catch {
       return; // The transaction is still open, or the connection has closed. Both states are already tracked.
     }
     this.transaction.endedByError();
-    const undo = encodeRequest({ type: 'exec-sql', sql: ROLLBACK.sql, parameters: [] });
-    await requestOne(this.channel, 'result', undo, 'none', deadline);
+    await requestOne(this.channel, 'result', encodeCommand('ROLLBACK'), 'none', deadline);
   }
 }
 

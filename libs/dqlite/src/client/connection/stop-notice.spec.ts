@@ -4,8 +4,7 @@ import { expect, it } from 'vitest';
 import { encodeStopNotice } from '../../wire/stop-notice.js';
 import { Deadline } from '../deadline.js';
 import { Channel } from './channel.js';
-import { requestAll, requestOne } from './exchanges.js';
-import { encodeCommand } from './pipeline.js';
+import { encodeCommand, requestAll, requestOne } from './exchanges.js';
 
 const FRAME = encodeCommand('SELECT 1');
 

@@ -1,7 +1,8 @@
 /** Runs the writes of several callers in one transaction, with the results that they would have one after another. */
 import type { Deadline } from '../deadline.js';
 import type { Channel } from './channel.js';
-import { encodeCommand, type EncodedStep, type Outcome, type Pipeline } from './pipeline.js';
+import { encodeCommand } from './exchanges.js';
+import type { EncodedStep, Outcome, Pipeline } from './pipeline.js';
 import { needsSavepoint } from './sequence.js';
 
 /** The statements of one caller. */

@@ -36,36 +36,32 @@ export const ENABLE_EXTENSIONS = classify('PRAGMA microcluster_extensions');
 /** The cheapest request: it runs no SQL. */
 const CONFIRMATION = encodeRequest({ type: 'leader' });
 
-export class WriteQueue {
-  constructor(
-    private readonly channel: Channel,
-    private readonly server: Capabilities,
-  ) {}
+/** Whether a statement outside a transaction has failed only because it needs a transaction to wait in the queue. */
+export function mustQueue(server: Capabilities, statement: Statement, error: unknown): boolean {
+  const isControl = statement.kind === 'begin' || statement.kind === 'commit';
+  return server.isPinned && statement.writes && !isControl && isDqliteError(error, 'BUSY');
+}
 
-  /** Whether a statement outside a transaction has failed only because it needs a transaction to wait in the queue. */
-  needsTransaction({ writes, kind }: Statement, error: unknown): boolean {
-    const isControl = kind === 'begin' || kind === 'commit';
-    return this.server.isPinned && writes && !isControl && isDqliteError(error, 'BUSY');
-  }
-
-  /**
-   * Tells the leader that this process has not frozen while it waited for the write lock.
-   *
-   * @param rowsAffected from the response to BEGIN
-   * @param sentAt when BEGIN was sent, on the `performance.now()` clock
-   */
-  async confirm(rowsAffected: number, sentAt: number, deadline: Deadline): Promise<void> {
-    if ((flagsOf(rowsAffected) & BEGIN_FLAG.waited) === 0) return;
-    if (performance.now() - sentAt < CHECK_AFTER_MS) return this.channel.notify(CONFIRMATION);
-    // If this process was paused, the leader has closed the connection. BEGIN can still be retried, unlike a callback.
-    await requestOne(this.channel, 'server', CONFIRMATION, 'none', deadline).catch(
-      (error: unknown) => {
-        // Close the connection, because the transaction is open on the server, but the caller will not end it.
-        this.channel.destroy(toError(error));
-        throw error;
-      },
-    );
-  }
+/**
+ * Tells the leader that this process has not frozen while it waited for the write lock.
+ *
+ * @param rowsAffected from the response to BEGIN
+ * @param sentAt when BEGIN was sent, on the `performance.now()` clock
+ */
+export async function confirmGrant(
+  channel: Channel,
+  rowsAffected: number,
+  sentAt: number,
+  deadline: Deadline,
+): Promise<void> {
+  if ((flagsOf(rowsAffected) & BEGIN_FLAG.waited) === 0) return;
+  if (performance.now() - sentAt < CHECK_AFTER_MS) return channel.notify(CONFIRMATION);
+  // If this process was paused, the leader has closed the connection. BEGIN can still be retried, unlike a callback.
+  await requestOne(channel, 'server', CONFIRMATION, 'none', deadline).catch((error: unknown) => {
+    // Close the connection, because the transaction is open on the server, but the caller will not end it.
+    channel.destroy(toError(error));
+    throw error;
+  });
 }
 
 /** @param rowsAffected from the response to BEGIN */

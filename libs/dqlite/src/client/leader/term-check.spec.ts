@@ -191,7 +191,7 @@ describe('with a quorum', () => {
     await writer.exec(BEGIN_SHARED);
     await writer.exec('INSERT INTO t VALUES (2)');
     const reading = reader.exec(BEGIN_SHARED).then(async () => {
-      const { isProvisional } = reader.session.grant;
+      const { isProvisional } = reader.session.transaction.grant;
       await reader.exec('COMMIT');
       return isProvisional;
     });
