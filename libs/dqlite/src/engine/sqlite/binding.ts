@@ -88,9 +88,5 @@ export function loadSqlite3(load: () => unknown = requireSqlite3): Sqlite3Bindin
 }
 
 function isBinding(value: unknown): value is Sqlite3Binding {
-  return isObject(value) && 'Database' in value && typeof value.Database === 'function';
-}
-
-function isObject(value: unknown): value is object {
-  return (typeof value === 'object' || typeof value === 'function') && value !== null;
+  return typeof Reflect.get(Object(value), 'Database') === 'function';
 }

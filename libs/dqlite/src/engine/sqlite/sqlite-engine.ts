@@ -20,7 +20,7 @@ import type {
   SqlResult,
   SqlRow,
 } from '../engine.js';
-import { loadSqlite3, type Sqlite3Binding } from './binding.js';
+import { loadSqlite3 } from './binding.js';
 import { SqliteConnection } from './sqlite-connection.js';
 import { SqliteHandle } from './sqlite-handle.js';
 
@@ -36,26 +36,66 @@ export interface SqliteEngineOptions {
   readonly deadlineMs?: number;
 }
 
-/** The state of an open database. */
-interface OpenDatabase {
-  readonly binding: Sqlite3Binding;
-  readonly file: string;
-  readonly temporary: string | undefined;
-  readonly slots: PoolSlots;
-  readonly writeLock: PriorityLock;
-  /** All connections that are not closed yet. */
-  readonly handles: Set<SqliteHandle>;
-  readonly idle: SqliteHandle[];
-  readonly inUse: Set<SqliteHandle>;
-  /** Connections that are being opened. */
-  readonly opening: Set<Promise<SqliteHandle>>;
-  /** Settles when no connection is being closed. */
-  closing: Promise<void>;
-  isClosed: boolean;
+/** The connections to an open database. */
+class OpenDatabase {
+  readonly writeLock = new PriorityLock('Waiting for other writers');
+  readonly idle: SqliteHandle[] = [];
+  readonly inUse = new Set<SqliteHandle>();
   /**
    * The connection for the holder of the write lock. It is not part of the pool, so a full pool never blocks a writer.
    */
   writer: SqliteHandle | undefined;
+  /** All connections that are not closed yet. */
+  private readonly handles = new Set<SqliteHandle>();
+  /** Connections that are being opened. */
+  private readonly opening = new Set<Promise<SqliteHandle>>();
+  /** Settles when no connection is being closed. */
+  private closing = Promise.resolve();
+  private isClosed = false;
+
+  /** @param temporary the folder to delete on close */
+  constructor(
+    readonly slots: PoolSlots,
+    private readonly connect: () => Promise<SqliteHandle>,
+    private readonly temporary: string | undefined,
+  ) {}
+
+  /** @throws DqliteError `ABORTED` when the database was closed in the meantime */
+  openHandle(): Promise<SqliteHandle> {
+    const opening = this.connect().then(async (handle) => {
+      this.handles.add(handle);
+      if (!this.isClosed) return handle;
+      await this.closeHandle(handle);
+      throw new DqliteError('ABORTED', { what: 'A statement' });
+    });
+    this.opening.add(opening);
+    return opening.finally(() => this.opening.delete(opening));
+  }
+
+  /**
+   * Closes connections one at a time. The last connection to close checkpoints the write-ahead log, and if two close
+   * concurrently, neither does.
+   */
+  closeHandle(handle: SqliteHandle): Promise<void> {
+    const close = async (): Promise<void> => {
+      await handle.close();
+      this.handles.delete(handle);
+    };
+    this.closing = this.closing.then(close);
+    return this.closing;
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    const closed = new DqliteError('CLOSED', { what: 'The database' });
+    this.slots.close(closed);
+    this.writeLock.close(closed);
+    await Promise.all([...this.inUse].map((handle) => handle.abort()));
+    // Connections that are still opening see `isClosed` and close themselves.
+    await Promise.allSettled(this.opening);
+    await Promise.all([...this.handles].map((handle) => this.closeHandle(handle)));
+    if (this.temporary) await rm(this.temporary, { recursive: true, force: true });
+  }
 }
 
 export class SqliteEngine implements SqlEngine {
@@ -162,8 +202,8 @@ export class SqliteEngine implements SqlEngine {
     const acquiredAt = performance.now();
     try {
       const handle = isWriter
-        ? (database.writer ??= await this.openHandle(database))
-        : (database.idle.pop() ?? (await this.openHandle(database)));
+        ? (database.writer ??= await database.openHandle())
+        : (database.idle.pop() ?? (await database.openHandle()));
       database.inUse.add(handle);
       return new SqliteConnection({
         handle,
@@ -174,7 +214,7 @@ export class SqliteEngine implements SqlEngine {
           database.inUse.delete(handle);
           if (broken) {
             if (isWriter) database.writer = undefined;
-            await closeHandle(database, handle);
+            await database.closeHandle(handle);
           } else if (!isWriter) database.idle.push(handle);
           if (isWriter) writeLock.charge(acquisition, performance.now() - acquiredAt);
           lock.release();
@@ -190,16 +230,7 @@ export class SqliteEngine implements SqlEngine {
     const database = this.database;
     this.database = undefined;
     this.opening = undefined;
-    if (!database) return;
-    database.isClosed = true;
-    const closed = new DqliteError('CLOSED', { what: 'The database' });
-    database.slots.close(closed);
-    database.writeLock.close(closed);
-    await Promise.all([...database.inUse].map((handle) => handle.abort()));
-    // Connections that are still opening see `isClosed` and close themselves.
-    await Promise.allSettled(database.opening);
-    await Promise.all([...database.handles].map((handle) => closeHandle(database, handle)));
-    if (database.temporary) await rm(database.temporary, { recursive: true, force: true });
+    await database?.close();
   }
 
   private async withConnection<T>(
@@ -215,48 +246,18 @@ export class SqliteEngine implements SqlEngine {
     }
   }
 
-  /** @throws DqliteError `ABORTED` when the database was closed in the meantime */
-  private async openHandle(database: OpenDatabase): Promise<SqliteHandle> {
-    const opening = SqliteHandle.open(database.binding, database.file, this.deadlineMs).then(
-      async (handle) => {
-        database.handles.add(handle);
-        if (!database.isClosed) return handle;
-        await closeHandle(database, handle);
-        throw new DqliteError('ABORTED', { what: 'A statement' });
-      },
-    );
-    database.opening.add(opening);
-    try {
-      return await opening;
-    } finally {
-      database.opening.delete(opening);
-    }
-  }
-
   private async openDatabase(): Promise<OpenDatabase> {
     const binding = loadSqlite3();
     const temporary =
       this.file === ':memory:' ? await mkdtemp(join(tmpdir(), 'microcluster-sqlite-')) : undefined;
     const file = temporary ? join(temporary, 'database.sqlite') : this.file;
-    const database: OpenDatabase = {
-      binding,
-      file,
-      temporary,
-      slots: new PoolSlots(this.poolSize),
-      writeLock: new PriorityLock('Waiting for other writers'),
-      handles: new Set(),
-      idle: [],
-      inUse: new Set(),
-      opening: new Set(),
-      closing: Promise.resolve(),
-      isClosed: false,
-      writer: undefined,
-    };
+    const connect = (): Promise<SqliteHandle> => SqliteHandle.open(binding, file, this.deadlineMs);
+    const database = new OpenDatabase(new PoolSlots(this.poolSize), connect, temporary);
     try {
       await mkdir(dirname(file), { recursive: true });
-      database.writer = await this.openHandle(database);
+      database.writer = await database.openHandle();
     } catch (error) {
-      if (temporary) await rm(temporary, { recursive: true, force: true });
+      await database.close();
       throw error;
     }
     return database;
@@ -272,17 +273,4 @@ function writersOf(holder: Deadline | undefined): Writer[] {
   if (holder === undefined) return [];
   const { label, hasPriority, startedAt: calledAt } = holder;
   return [{ label, hasPriority, calledAt, isWaiting: false }];
-}
-
-/**
- * Closes connections one at a time. The last connection to close checkpoints the write-ahead log, and if two close
- * concurrently, neither does.
- */
-function closeHandle(database: OpenDatabase, handle: SqliteHandle): Promise<void> {
-  const close = async (): Promise<void> => {
-    await handle.close();
-    database.handles.delete(handle);
-  };
-  database.closing = database.closing.then(close);
-  return database.closing;
 }

@@ -49,23 +49,19 @@ export function failCommit(error: unknown): never {
 export function fromSqlite3Error(error: Sqlite3Error, file: string): DqliteError {
   const reason = error.message.replace(/^SQLITE_[A-Z_]+: /, '');
   const code = error.errno ?? 1;
-  const details = { cause: error, serverMessage: reason };
+  const details = { cause: error, serverMessage: reason, sqliteCode: code };
   switch (code & 0xff) {
     case CONSTRAINT: {
       const exact = CONSTRAINT_CODES.find(([text]) => reason.startsWith(text))?.[1] ?? code;
       return new DqliteError('CONSTRAINT', { reason }, { ...details, sqliteCode: exact });
     }
-    case BUSY:
-      return new DqliteError(
-        code === BUSY_SNAPSHOT ? 'BUSY_SNAPSHOT' : 'BUSY',
-        { address: file, reason },
-        { ...details, sqliteCode: code },
-      );
-    default:
-      return new DqliteError(
-        'SQL',
-        { address: file, reason: reason + missingColumnHint(reason) },
-        { ...details, sqliteCode: code },
-      );
+    case BUSY: {
+      const busy = code === BUSY_SNAPSHOT ? 'BUSY_SNAPSHOT' : 'BUSY';
+      return new DqliteError(busy, { address: file, reason }, details);
+    }
+    default: {
+      const hinted = reason + missingColumnHint(reason);
+      return new DqliteError('SQL', { address: file, reason: hinted }, details);
+    }
   }
 }

@@ -6,6 +6,7 @@ import type { Statement } from '../../sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import { clearInterval, setInterval } from '../../timers.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine.js';
+import { checkStreamed } from '../run-options.js';
 import { BoundStatement } from '../../sql/rewrites/bound-statement.js';
 import { rewriteToSend } from '../../sql/rewrites/rewrites.js';
 import type {
@@ -94,13 +95,7 @@ export class SqliteHandle {
     given: BoundStatement,
     options: SqlCallOptions = {},
   ): AsyncGenerator<SqlRow, void, undefined> {
-    const { kind } = given.parsed;
-    if (kind !== 'read') {
-      throw new DqliteError('STATEMENT_REFUSED', {
-        statement: 'A streamed statement',
-        reason: 'only statements that read can be streamed',
-      });
-    }
+    checkStreamed(given.parsed);
     const statement = rewriteToSend(given, 'sqlite', options);
     const columns = await this.columnsOf(statement, options);
     if (columns.length === 0) return;
