@@ -1,5 +1,5 @@
 /** Retries membership operations that fail with transient errors. */
-import { isDqliteError } from '../errors/index.js';
+import { isDqliteError, LEADER_LOST } from '../errors/index.js';
 import { sleep } from '../timers.js';
 
 const PAUSE_MS = 250;
@@ -23,12 +23,5 @@ export async function retryTransient<T>(signal: AbortSignal, work: () => Promise
 }
 
 function isTransient(error: unknown): boolean {
-  return isDqliteError(
-    error,
-    'NOT_LEADER',
-    'LEADERSHIP_LOST',
-    'CONNECTION_LOST',
-    'OUTCOME_UNKNOWN',
-    'BUSY',
-  );
+  return isDqliteError(error, ...LEADER_LOST, 'OUTCOME_UNKNOWN', 'BUSY');
 }

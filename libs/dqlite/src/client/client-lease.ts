@@ -1,5 +1,5 @@
 /** A connection that one caller uses exclusively, for statements and transactions that belong together. */
-import { DqliteError, isDqliteError } from '../errors/index.js';
+import { DqliteError, isDqliteError, LEADER_LOST } from '../errors/index.js';
 import { performance } from '../timers.js';
 import { copyParameters, type SqlParameter } from '../values.js';
 import { BEGIN_BRIEF_EXCLUSIVE } from './connection/brief-transaction.js';
@@ -24,7 +24,7 @@ import { classifyLostRead } from './leader/lost-reads.js';
 import { retrying } from './leader/retry.js';
 import type { StatementOptions } from './leader/statement-options.js';
 import type { TermCheck } from './leader/term-check.js';
-import { LeaseConfirmation } from './lease-confirmation.js';
+import { type LeaseAttempt, LeaseConfirmation } from './lease-confirmation.js';
 import { LeaseWriteLock } from './lease-write-lock.js';
 import { BorrowedReads, type BorrowedRead } from './local/borrowed-reads.js';
 import type { LocalPool } from './local/local-pool.js';
@@ -49,7 +49,10 @@ export interface LeaseHost {
 /** Begins a transaction at the `local` level. A plain BEGIN may be followed by writes, so it ignores that level. */
 const BEGIN_LOCAL = 'BEGIN TRANSACTION local_read';
 
-type Send<T> = (session: SqlSession) => Promise<T>;
+/** A statement or a batch to run, and the function that sends it. */
+interface LeaseCall<T> extends Pick<LeaseAttempt, 'statement' | 'deadline' | 'options'> {
+  readonly send: (session: SqlSession) => Promise<T>;
+}
 
 /**
  * Uses one connection until {@link release}. Outside a transaction, a statement is retried when that is safe, on
@@ -184,9 +187,8 @@ export class ClientLease {
     const values = copyParameters(parameters);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
-    return this.#runAnywhere(statement, deadline, options, (session) =>
-      session.exec(statement, values, deadline),
-    );
+    const send = (session: SqlSession) => session.exec(statement, values, deadline);
+    return this.#runAnywhere({ statement, deadline, options, send });
   }
 
   /** Runs one statement and collects its rows. */
@@ -198,18 +200,12 @@ export class ClientLease {
     const values = copyParameters(parameters);
     const statement = classify(sql);
     const deadline = this.#deadline(options);
-    return this.#runAnywhere(statement, deadline, options, (session) =>
-      session.query(statement, values, deadline),
-    );
+    const send = (session: SqlSession) => session.query(statement, values, deadline);
+    return this.#runAnywhere({ statement, deadline, options, send });
   }
 
-  async #runAnywhere<T>(
-    statement: Statement,
-    deadline: Deadline,
-    options: StatementOptions | undefined,
-    send: Send<T>,
-  ): Promise<T> {
-    const { result, release } = await this.#start(statement, deadline, options, send);
+  async #runAnywhere<T>(call: LeaseCall<T>): Promise<T> {
+    const { result, release } = await this.#start(call, false);
     release?.();
     return result;
   }
@@ -222,9 +218,8 @@ export class ClientLease {
     const steps = batchOf(statements, options);
     if (steps === undefined) return [];
     const deadline = this.#deadline(options);
-    return this.#runAnywhere(mainStatement(steps), deadline, options, (session) =>
-      session.sequence(steps, deadline),
-    );
+    const send = (session: SqlSession) => session.sequence(steps, deadline);
+    return this.#runAnywhere({ statement: mainStatement(steps), deadline, options, send });
   }
 
   /** Runs one statement and yields its rows as they arrive. The timeout applies to each wait for more rows. */
@@ -253,7 +248,7 @@ export class ClientLease {
       const rows = session.stream(statement, parameters, deadline);
       return { rows, first: await rows.next() };
     };
-    const { result, release } = await this.#start(statement, deadline, options, send, true);
+    const { result, release } = await this.#start({ statement, deadline, options, send }, true);
     const { rows, first } = result;
     try {
       if (first.done === true) return;
@@ -323,16 +318,9 @@ export class ClientLease {
   }
 
   /** Tries the local copy first, if the statement and the options allow that. Later statements wait for such a read. */
-  #start<T>(
-    statement: Statement,
-    deadline: Deadline,
-    options: StatementOptions | undefined,
-    send: Send<T>,
-    isStream = false,
-  ): Promise<BorrowedRead<T>> {
-    const run = async () => ({
-      result: await this.#run(statement, deadline, options, send, isStream),
-    });
+  #start<T>(call: LeaseCall<T>, isStream: boolean): Promise<BorrowedRead<T>> {
+    const { statement, deadline, options, send } = call;
+    const run = async () => ({ result: await this.#run(call, isStream) });
     const read = statement.kind === 'read' ? localRead(options, deadline) : undefined;
     if (read === undefined || !this.#isIndependent)
       return this.#borrowed?.isBusy === true ? this.#borrowed.inOrder(deadline, run) : run();
@@ -348,10 +336,7 @@ export class ClientLease {
   }
 
   async #run<T>(
-    statement: Statement,
-    deadline: Deadline,
-    options: StatementOptions | undefined,
-    send: Send<T>,
+    { statement, deadline, options, send }: LeaseCall<T>,
     isStream: boolean,
   ): Promise<T> {
     if (this.#isReleased || this.#isFinishing)
@@ -456,20 +441,10 @@ export class ClientLease {
    * transaction.
    */
   #discardIfLost(error: unknown): void {
-    if (
-      isDqliteError(
-        error,
-        'NOT_LEADER',
-        'LEADERSHIP_LOST',
-        'CONNECTION_LOST',
-        'READ_NOT_RETRIED',
-        'OUTCOME_UNKNOWN',
-      )
-    ) {
-      const address = this.#pooled?.connection.address;
-      this.#releaseConnection();
-      if (address !== undefined) this.#host.pool.evict(address);
-    }
+    if (!isDqliteError(error, 'READ_NOT_RETRIED', 'OUTCOME_UNKNOWN', ...LEADER_LOST)) return;
+    const address = this.#pooled?.connection.address;
+    this.#releaseConnection();
+    if (address !== undefined) this.#host.pool.evict(address);
   }
 
   /**

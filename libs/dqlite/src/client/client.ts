@@ -64,7 +64,6 @@ export class DqliteClient {
   readonly #usesGroupCommit: boolean;
   /** Undefined if the client shares its member's term check. */
   readonly #ownTerms: TermCheck | undefined;
-  readonly #poolSize: number;
   readonly #connectionsHeldBy: () => string[];
   readonly #host: LeaseHost;
   #closed: DqliteError | undefined;
@@ -87,12 +86,12 @@ export class DqliteClient {
     this.#connector = new LeaderConnector({ ...options, connection }, search);
     const terms = sharedTerms ?? new TermCheck({ dial: options.dial, servers: options.servers });
     this.#ownTerms = terms === sharedTerms ? undefined : terms;
-    this.#poolSize = options.poolSize ?? 8;
+    const size = options.poolSize ?? 8;
     this.pool = new LeaderPool({
       connector: this.#connector,
       search,
       database: this.database,
-      size: this.#poolSize,
+      size,
       silenceMs: options.silenceMs,
       onAbandoned: (address) => terms.abandon(address),
       onConnected: (opened) => opened.enablePositions((position) => replica?.observe(position)),
@@ -106,7 +105,7 @@ export class DqliteClient {
     this.#local = new LocalPool({
       replica,
       database: this.database,
-      size: this.#poolSize,
+      size,
       connection: { ...connection, dial: options.dial },
     });
     this.#writers = new PriorityLock(`Waiting to write to the database '${this.database}'`);
@@ -152,7 +151,7 @@ export class DqliteClient {
 
   get stats(): ClientStats & PoolExhaustion {
     return {
-      poolSize: this.#poolSize,
+      poolSize: this.pool.slots.of('statement').size,
       idleConnections: this.pool.idle,
       usedConnections: this.pool.inUse,
       waitingForConnection: this.pool.slots.waiting,
@@ -307,7 +306,7 @@ export class DqliteClient {
     let isStarted = false;
     const mayRetry = (): boolean => !isStarted || options.rerun !== false;
     return this.#calls.attempts(deadline, { ...options, mayRetry }, async () => {
-      const rest = { signal: options.signal, deadlineMs: deadline.remainingMs };
+      const rest = deadline.remainder;
       const write = options.mode !== 'deferred';
       const { consistency, maxStalenessMs, sharedCommit, priority, internal } = options;
       const lease = await this.acquire({ ...rest, write, consistency, priority, internal });
@@ -316,10 +315,7 @@ export class DqliteClient {
         await lease.begin(options.mode, { ...rest, ...begin });
         isStarted = true;
         const result = await rollingBackOnError(lease, work);
-        await lease.commitAndFinish({
-          signal: options.signal,
-          deadlineMs: deadline.remainingMs,
-        });
+        await lease.commitAndFinish(deadline.remainder);
         return result;
       } finally {
         await lease.release();
@@ -354,8 +350,7 @@ export class DqliteClient {
     const deadline = this.#deadline(options);
     return this.#calls.attempts(deadline, options, async () => {
       this.#checkOpen();
-      const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-      const connection = await this.#connector.connect(wait);
+      const connection = await this.#connector.connect(deadline.remainder);
       try {
         return await connection.dump(this.database, options);
       } finally {
@@ -447,14 +442,9 @@ export async function lockWrites(
   client: DqliteClient,
   deadline: Deadline,
 ): Promise<() => Promise<void>> {
-  const rest = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-  const lease = await client.acquire({ ...rest, write: true, internal: true });
+  const lease = await client.acquire({ ...deadline.remainder, write: true, internal: true });
   try {
-    await lease.begin('immediate', {
-      ...rest,
-      deadlineMs: deadline.remainingMs,
-      consistency: 'leader',
-    });
+    await lease.begin('immediate', { ...deadline.remainder, consistency: 'leader' });
   } catch (error) {
     await lease.release();
     throw error;

@@ -4,6 +4,7 @@ import { addAbortHandler, removeAbortHandler } from '../abort-handlers.js';
 import { DqliteError } from '../errors/index.js';
 import { timerMs } from '../time-limit.js';
 import { clearTimeout, setTimeout, sleep } from '../timers.js';
+import { untilAbort } from '../until-abort.js';
 
 /** The options of every call that can wait. */
 export interface WaitOptions {
@@ -65,6 +66,11 @@ export class Deadline {
     return this.at - performance.now();
   }
 
+  /** The options of a call that must end with this deadline. */
+  get remainder(): WaitOptions {
+    return { signal: this.signal, deadlineMs: this.remainingMs };
+  }
+
   get isOver(): boolean {
     return this.signal?.aborted === true || this.remainingMs <= 0;
   }
@@ -88,6 +94,12 @@ export class Deadline {
     const controller = new AbortController();
     const dispose = this.onOver(() => controller.abort(this.signal?.reason));
     return { signal: controller.signal, dispose };
+  }
+
+  /** Like `untilAbort()`. @returns false if the deadline expired first */
+  waitFor(work: Promise<unknown>): Promise<boolean> {
+    const { signal, dispose } = this.toSignal();
+    return untilAbort(work, signal).finally(dispose);
   }
 
   /** Calls `end` once, when the deadline expires or the signal aborts. @returns a function that cancels the callback */

@@ -1,6 +1,9 @@
 import { DqliteError, isDqliteError } from './dqlite-error.js';
 import { toError } from './thrown.js';
 
+/** The codes with which a request fails if its node is no longer the leader, or is unreachable. */
+export const LEADER_LOST = ['NOT_LEADER', 'LEADERSHIP_LOST', 'CONNECTION_LOST'] as const;
+
 /** Finds the database error in a chain of causes. TypeORM and applications wrap it in their own errors. */
 export function databaseErrorOf(error: unknown): DqliteError | undefined {
   for (let current = error; current instanceof Error;) {

@@ -2,7 +2,6 @@
  * Group commit: the holder of the write lock batches the queued writes with its own, into one transaction and one Raft
  * round trip.
  */
-import { addAbortHandler } from '../../abort-handlers.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
 import type { Receiver } from '../connection/exchanges.js';
@@ -228,31 +227,25 @@ export class GroupCommit {
     session: SqlSession,
     receiver: Receiver<WriteResult>,
   ): Promise<void> {
-    const timeout = owner.write.deadline.toSignal();
+    const { deadline } = owner.write;
     // The write lock's queue enforces the deadlines of the other writes.
     const cancel = (): void => void (owner.batch && this.#cancel(owner, owner.batch));
-    addAbortHandler(timeout.signal, cancel);
+    const disarm = deadline.onOver(cancel);
     const fillBatch = (): void => {
       batch.add(owner, ownWrite);
       for (const [pending, write] of this.#batchable(session)) {
         if (batch.writes.length === MAX_WRITES || !batch.add(pending, write)) return;
       }
     };
-    const outcome = await this.#commitBatch(
-      batch,
-      ownWrite,
-      fillBatch,
-      session,
-      owner.write.deadline,
-    );
-    timeout.dispose();
+    const outcome = await this.#commitBatch(batch, ownWrite, fillBatch, session, deadline);
+    disarm();
     for (const [at, pending] of batch.entries.entries()) {
       if (pending !== owner) this.#deliverResult(pending, outcome, at);
     }
     const wasSent = batch.entries.length > 0;
     const wasCanceled = wasSent && owner.batch === undefined;
     owner.batch = undefined;
-    if (wasCanceled) return receiver.failed(owner.write.deadline.error(OPERATION));
+    if (wasCanceled) return receiver.failed(deadline.error(OPERATION));
     if ('outcomes' in outcome) return deliver(receiver, outcome.outcomes[0]);
     if (outcome.next !== 'unbatch' || !wasSent) return receiver.failed(outcome.error);
     owner.isUnbatchable = true;

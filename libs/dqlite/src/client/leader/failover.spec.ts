@@ -45,7 +45,7 @@ describe('the leader connector', () => {
   it('stops immediately when it is canceled', async () => {
     const connector = new LeaderConnector({ dial: dialTcp, servers: () => [] });
     const cancel = new AbortController();
-    const search = connector.connect(cancel.signal);
+    const search = connector.connect({ signal: cancel.signal });
     cancel.abort();
 
     await expect(search).rejects.toMatchObject({ code: 'ABORTED' });

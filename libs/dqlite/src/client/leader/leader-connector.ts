@@ -49,8 +49,7 @@ export class LeaderConnector {
    *
    * @throws DqliteError NO_LEADER if no leader was found in time, or ABORTED
    */
-  async connect(options: SearchOptions | AbortSignal = {}): Promise<DqliteConnection> {
-    const wait: SearchOptions = options instanceof AbortSignal ? { signal: options } : options;
+  async connect(wait: SearchOptions = {}): Promise<DqliteConnection> {
     const now = performance.now();
     const earlier = { since: (this.#waitingSince ??= now), calledAt: wait.calledAt ?? now };
     const deadline = new Deadline(wait);

@@ -2,9 +2,9 @@
 import { randomInt } from 'node:crypto';
 import { anySignal } from '../../any-signal.js';
 import { DqliteError } from '../../errors/index.js';
-import { clearTimeout, performance, setTimeout } from '../../timers.js';
+import { performance } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
-import type { Deadline } from '../deadline.js';
+import { Deadline } from '../deadline.js';
 import { FifoLock } from '../fifo-lock.js';
 import { PoolSlots, takeAll, type ConnectionUse } from '../pool-slots.js';
 import type { Writer } from '../write-load.js';
@@ -82,8 +82,7 @@ export interface LeaderPoolOptions {
 }
 
 export class LeaderPool {
-  readonly #connector: LeaderConnector;
-  readonly #database: string;
+  readonly #options: LeaderPoolOptions;
   readonly #clientId = BigInt(randomInt(1, 2 ** 48 - 1));
   readonly slots: PoolSlots;
   readonly #sharingSlots = new FifoLock('Waiting for shared commits', SHARING_CONNECTIONS);
@@ -100,30 +99,14 @@ export class LeaderPool {
   });
   readonly #watch: LeaderWatch;
   readonly #snapshots: SnapshotWatch;
-  readonly #onAbandoned: (address: string) => void;
-  readonly #onConnected: LeaderPoolOptions['onConnected'];
-  readonly #onWritten: LeaderPoolOptions['onWritten'];
   #hasOpenedDatabase = false;
   #closed: DqliteError | undefined;
   #onDrained: (() => void) | undefined;
 
-  constructor({
-    connector,
-    search,
-    database,
-    size,
-    silenceMs,
-    onAbandoned,
-    onConnected,
-    onWritten,
-    snapshots,
-  }: LeaderPoolOptions) {
-    this.#connector = connector;
-    this.#database = database;
+  constructor(options: LeaderPoolOptions) {
+    const { search, size, silenceMs, snapshots } = options;
+    this.#options = options;
     this.slots = new PoolSlots(size);
-    this.#onConnected = onConnected;
-    this.#onWritten = onWritten;
-    this.#onAbandoned = onAbandoned;
     this.#snapshots = new SnapshotWatch({ ...snapshots, connections: () => this.#inUse.keys() });
     this.#watch = new LeaderWatch({
       search,
@@ -222,7 +205,7 @@ export class LeaderPool {
 
   /** Closes the idle connections to a node that is no longer the leader. */
   evict(address: string): void {
-    this.#connector.forget(address);
+    this.#options.connector.forget(address);
     this.#closeIdle((connection) => connection.address === address);
   }
 
@@ -241,13 +224,8 @@ export class LeaderPool {
   /** Waits up to `graceMs` for all connections to be returned, then closes those that are still in use. */
   async drain(graceMs: number): Promise<void> {
     if (this.#inUse.size > 0) {
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, graceMs);
-        this.#onDrained = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
+      const drained = new Promise<void>((resolve) => (this.#onDrained = resolve));
+      await new Deadline({ deadlineMs: graceMs }).waitFor(drained);
     }
     for (const connection of this.#inUse.keys()) connection.close();
   }
@@ -257,8 +235,7 @@ export class LeaderPool {
   }
 
   async #isLeader(connection: DqliteConnection, deadline: Deadline): Promise<boolean> {
-    const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-    const leader = await connection.leader(wait).catch(() => undefined);
+    const leader = await connection.leader(deadline.remainder).catch(() => undefined);
     return leader?.address === connection.address;
   }
 
@@ -277,9 +254,9 @@ export class LeaderPool {
 
   /** @param left ends the search for the leader, but not the opening of the database */
   async #connect(deadline: Deadline, left: AbortSignal): Promise<DqliteConnection> {
-    const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
+    const wait = deadline.remainder;
     const signal = deadline.signal === undefined ? left : anySignal(deadline.signal, left);
-    const connection = await this.#connector.connect({
+    const connection = await this.#options.connector.connect({
       ...wait,
       signal,
       joinsSearch: true,
@@ -291,14 +268,14 @@ export class LeaderPool {
       if (this.#closed !== undefined) throw this.#closed;
       // Open the database with priority, because other callers may be waiting for this attempt.
       connection.setPriority(true);
-      await connection.open(this.#database, wait);
+      await connection.open(this.#options.database, wait);
       this.#hasOpenedDatabase = true;
-      this.#onConnected(connection);
+      this.#options.onConnected(connection);
       await connection.identifyEngine(wait, this.#clientId, this.#snapshots.raisedLimitPages);
       if (this.#closed !== undefined) throw this.#closed;
     } catch (error) {
       connection.close();
-      this.#connector.forget(connection.address);
+      this.#options.connector.forget(connection.address);
       throw this.#closed ?? error;
     } finally {
       this.#opening.delete(connection);
@@ -317,7 +294,7 @@ export class LeaderPool {
       connection.abandon(new Error(`it did not respond, and ${leader} is now the leader`));
     }
     for (const address of new Set(silent.map((request) => request.address)))
-      this.#onAbandoned(address);
+      this.#options.onAbandoned(address);
   }
 
   #checkOut(
@@ -354,7 +331,7 @@ export class LeaderPool {
     const { since, call, lane } = checkout;
     const { lockedAt } = connection;
     if (lane === 'writer' || lockedAt > since)
-      this.#onWritten(call, performance.now() - Math.max(since, lockedAt));
+      this.#options.onWritten(call, performance.now() - Math.max(since, lockedAt));
     this.#keep(connection);
     slot?.release();
     if (this.#inUse.size === 0) this.#onDrained?.();

@@ -33,8 +33,7 @@ export function classifyLostRead(error: unknown, attempt: Attempt): unknown {
   if (connection.isAbandoned && connection.hasPinnedEngine) return error;
   const { address, openedAt } = connection;
   const now = performance.now();
-  const first = firstLosses.get(deadline) ?? { address, at: now };
-  firstLosses.set(deadline, first);
+  const first = firstLosses.getOrInsert(deadline, { address, at: now });
   // Count the connections that were already open as one failure. They do not close at once, so a retry may get another.
   const isFirstFailure = address === first.address && openedAt <= first.at;
   if (isFirstFailure && now - sentAt < SUSPICIOUS_MS) return error;

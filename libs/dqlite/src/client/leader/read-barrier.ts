@@ -1,6 +1,5 @@
 /** Confirms a leader with a commit. The term check uses it if too few voters can report their terms. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import { untilAbort } from '../../until-abort.js';
 import type { Dial } from '../../values.js';
 import { DqliteConnection } from '../connection/connection.js';
 import { Deadline } from '../deadline.js';
@@ -38,15 +37,9 @@ export class ReadBarrier {
     deadline: Deadline,
   ): Promise<void> {
     if (this.#closed !== undefined) throw this.#closed;
-    let barrier = this.#barriers.get(address);
-    if (barrier === undefined) {
-      barrier = new NodeBarrier(address, this.#dial);
-      this.#barriers.set(address, barrier);
-    }
-    const timeout = deadline.toSignal();
-    const committed = barrier.pass();
-    if (!(await untilAbort(committed, timeout.signal).finally(timeout.dispose)))
-      throw deadline.error(CONFIRMING);
+    const create = (): NodeBarrier => new NodeBarrier(address, this.#dial);
+    const committed = this.#barriers.getOrInsertComputed(address, create).pass();
+    if (!(await deadline.waitFor(committed))) throw deadline.error(CONFIRMING);
     if (leaderTerm !== undefined && (await committed) !== leaderTerm)
       throw new DqliteError('LEADERSHIP_LOST', { address });
   }
@@ -105,14 +98,13 @@ class NodeBarrier {
   }
 
   async #commit(): Promise<number | undefined> {
-    const { signal } = this.#closing;
-    const deadline = new Deadline({ signal });
+    const deadline = new Deadline({ signal: this.#closing.signal });
     const what = `Confirming that the node at ${this.#address} is the leader`;
     const mayRetry = ({ code }: DqliteError): boolean => code === 'BUSY';
     try {
       return await retrying({ deadline, what, mayRetry }, async () => {
         const connection = await this.#open(deadline);
-        await connection.exec(PASS, [], { deadlineMs: deadline.remainingMs, signal });
+        await connection.exec(PASS, [], deadline.remainder);
         return connection.position?.term;
       });
     } catch (error) {
@@ -129,7 +121,7 @@ class NodeBarrier {
   async #open(deadline: Deadline): Promise<DqliteConnection> {
     if (this.#connection?.isReusable === true) return this.#connection;
     this.#disconnect();
-    const wait = { deadlineMs: deadline.remainingMs, signal: deadline.signal };
+    const wait = deadline.remainder;
     const node = { dial: this.#dial, address: this.#address };
     const connection = await DqliteConnection.connect({ ...wait, ...node });
     try {

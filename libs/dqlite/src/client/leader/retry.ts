@@ -41,14 +41,11 @@ export function finalError(last: unknown, earlierUnknown: unknown): unknown {
  * Calls `attempt` until it succeeds, fails permanently, or the deadline expires. Every attempt must be self-contained:
  * a single statement, or a whole transaction.
  */
-export async function retrying<T>(
-  options: RetryOptions,
-  attempt: (attempts: number) => Promise<T>,
-): Promise<T> {
+export async function retrying<T>(options: RetryOptions, attempt: () => Promise<T>): Promise<T> {
   let unknown: DqliteError | undefined;
   for (let attempts = 1; ; attempts++) {
     try {
-      return await attempt(attempts);
+      return await attempt();
     } catch (error) {
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) unknown = error;
       try {

@@ -9,7 +9,7 @@ import { clearTimeout, performance, setImmediate, setTimeout } from '../../timer
 import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';
 import type { DqliteConnection } from '../connection/connection.js';
-import type { Deadline, WaitOptions } from '../deadline.js';
+import type { Deadline } from '../deadline.js';
 import { PositionPoll } from '../local/position-poll.js';
 import type { Candidate } from './poll-schedule.js';
 import { Quorum, SLOW_MS, type Ticket, type Voter } from './quorum.js';
@@ -95,7 +95,7 @@ export class TermCheck {
     if (connection.leaderTerm === undefined) return this.#barrier.pass(connection, deadline);
     this.askEarly(ticket);
     // The response has the leader's term and the index of its configuration.
-    await connection.leader(remainderOf(deadline));
+    await connection.leader(deadline.remainder);
     return this.confirm(ticket, connection, deadline);
   }
 
@@ -139,7 +139,7 @@ export class TermCheck {
     }
     let quorum: Quorum;
     try {
-      quorum = this.#adopt(await connection.cluster(remainderOf(deadline)), connection);
+      quorum = this.#adopt(await connection.cluster(deadline.remainder), connection);
     } finally {
       release?.();
     }
@@ -249,10 +249,6 @@ export class TermCheck {
     const isNeeded = voter.term === 'same' || this.#waiters.size > 0;
     if (isNeeded && quorum.wanted > quorum.confirmed) this.#schedule();
   }
-}
-
-function remainderOf({ signal, remainingMs }: Deadline): WaitOptions {
-  return { signal, deadlineMs: remainingMs };
 }
 
 function leadershipLost(address: string): DqliteError {

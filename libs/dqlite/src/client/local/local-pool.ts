@@ -142,8 +142,7 @@ export class LocalPool {
       if (hasReached(connection, needed) || (await this.#catchUp(connection, needed, deadline))) {
         if (connection.isLocal) return connection;
         // The database may not exist before the node has caught up.
-        const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-        await connection.openLocal(this.#options.database, wait);
+        await connection.openLocal(this.#options.database, deadline.remainder);
         return connection;
       }
       this.#idle.push(connection);

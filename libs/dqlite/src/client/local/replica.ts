@@ -2,7 +2,6 @@
 import { inRootContext } from '../../root-context.js';
 import { isSmallCluster } from '../../cluster-size.js';
 import { performance } from '../../timers.js';
-import { untilAbort } from '../../until-abort.js';
 import type { Dial, NodeInfo } from '../../values.js';
 import type { Position } from '../../wire/index.js';
 import { PoolSlots } from '../pool-slots.js';
@@ -78,7 +77,7 @@ export class Replica {
 
   /** Updates {@link hasCopy} before the next refresh, because a cluster promotes a spare when it is losing voters. */
   checkPromotion(read: LocalRead): Promise<unknown> {
-    return untilDeadline(this.#askOwnNode(), read);
+    return read.deadline.waitFor(this.#askOwnNode());
   }
 
   /** Makes later local reads see everything that a node had applied when it responded with `position`. */
@@ -102,7 +101,7 @@ export class Replica {
   /** Like {@link positionFor}, after a new confirmation. Does not ask for one if the last attempt has just failed. */
   async confirmFor(read: LocalRead): Promise<Position | undefined> {
     if (performance.now() - this.#failedAt < REFRESH_INTERVAL_MS) return undefined;
-    await untilDeadline(this.#confirm(), read);
+    await read.deadline.waitFor(this.#confirm());
     return this.positionFor(read);
   }
 
@@ -204,9 +203,4 @@ export class Replica {
 function hasQuorum(reports: readonly NodeReport[], own: string): boolean {
   const voters = votersOf(reports.find(({ address }) => address === own)?.members ?? []);
   return reports.filter(({ address }) => voters.includes(address)).length > voters.length / 2;
-}
-
-function untilDeadline(work: Promise<unknown>, { deadline }: LocalRead): Promise<unknown> {
-  const timeout = deadline.toSignal();
-  return untilAbort(work, timeout.signal).finally(timeout.dispose);
 }
