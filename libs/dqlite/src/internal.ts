@@ -2,15 +2,10 @@
  * `@microcluster/dqlite/internal`: building blocks for the other Microcluster packages. These names can change in any
  * release. Applications import from `@microcluster/dqlite`.
  */
-export {
-  LeaderConnector,
-  splitStatements,
-  type StatementText,
-  sqlTokens,
-  type SqlToken,
-  classify,
-  classifyAll,
-} from './client/index.js';
+export { LeaderConnector } from './client/index.js';
+export { splitStatements, type StatementText } from './sql/split-statements.js';
+export { tokens as sqlTokens, type Token as SqlToken } from './sql/sql-tokens.js';
+export { classify, classifyAll } from './sql/statement.js';
 export {
   DirectoryLock,
   sendUnixDatagram,

@@ -71,8 +71,7 @@ export class Prober {
    * The configuration in a node's own log, whether committed or not. `undefined` if the node does not respond in time.
    */
   membersKnownTo(address: string, signal: AbortSignal): Promise<NodeInfo[] | undefined> {
-    const timeout = { signal, deadlineMs: PROBE_TIMEOUT_MS };
-    return this.#request(address, timeout, (node, wait) => node.cluster(wait));
+    return this.#request(address, signal, (node, wait) => node.cluster(wait));
   }
 
   /** The leader that a node follows. `undefined` if it has none, or does not respond in time. */
@@ -81,8 +80,7 @@ export class Prober {
     signal: AbortSignal,
     connections: IdleConnections,
   ): Promise<Pick<NodeInfo, 'id' | 'address'> | undefined> {
-    const timeout = { signal, deadlineMs: PROBE_TIMEOUT_MS };
-    return this.#request(address, timeout, (node, wait) => node.leader(wait), connections);
+    return this.#request(address, signal, (node, wait) => node.leader(wait), connections);
   }
 
   /** The progress that a leader reports. Empty if it does not measure any, or does not respond in time. */
@@ -91,10 +89,9 @@ export class Prober {
     signal: AbortSignal,
     connections?: IdleConnections,
   ): Promise<readonly FollowerProgress[]> {
-    const timeout = { signal, deadlineMs: PROBE_TIMEOUT_MS };
     const read = this.#request(
       address,
-      timeout,
+      signal,
       (node, wait) => node.replication(wait),
       connections,
     );
@@ -108,12 +105,7 @@ export class Prober {
     connections: IdleConnections | undefined,
   ): Promise<NodeMetadata | undefined> {
     const describe = (deadlineMs: number): Promise<NodeMetadata | undefined> =>
-      this.#request(
-        address,
-        { signal, deadlineMs },
-        (node, wait) => node.describe(wait),
-        connections,
-      );
+      this.#request(address, signal, (node, wait) => node.describe(wait), connections, deadlineMs);
     let metadata = await describe(PROBE_TIMEOUT_MS);
     if (metadata === undefined && !this.#offline.has(id)) {
       await sleep(RETRY_DELAY_MS, { signal }).catch(() => undefined);
@@ -130,10 +122,12 @@ export class Prober {
 
   async #request<T>(
     address: string,
-    wait: WaitOptions,
+    signal: AbortSignal,
     send: (node: DqliteConnection, wait: WaitOptions) => Promise<T>,
     connections?: IdleConnections,
+    deadlineMs = PROBE_TIMEOUT_MS,
   ): Promise<T | undefined> {
+    const wait = { signal, deadlineMs };
     const pool = connections ?? new IdleConnections();
     let connection = pool.take(address);
     try {

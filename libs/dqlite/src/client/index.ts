@@ -21,7 +21,4 @@ export { isRetryable } from './leader/retry.js';
 export type { StreamedRow } from './connection/row-buffer.js';
 export type { SqlBatchStatement, StepResult } from './connection/sequence.js';
 export type { SqlStatement } from '../values.js';
-export { splitStatements, type StatementText } from '../sql/split-statements.js';
 export type { ExecResult } from './connection/statement-runner.js';
-export { tokens as sqlTokens, type Token as SqlToken } from '../sql/sql-tokens.js';
-export { classify, classifyAll } from '../sql/statement.js';

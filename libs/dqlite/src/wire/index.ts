@@ -6,11 +6,4 @@ export { FrameDecoder } from './frame-decoder.js';
 export { MalformedMessage } from './malformed.js';
 export { canCompare, type ChainLink, encodeLink, SKIPPED } from './request-chains.js';
 export { isStopNotice } from './stop-notice.js';
-export type {
-  DumpedFile,
-  Position,
-  ReplicationEntry,
-  Request,
-  Response,
-  RowsPart,
-} from './messages.js';
+export type * from './messages.js';

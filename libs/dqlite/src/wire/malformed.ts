@@ -1,9 +1,6 @@
 /** The error for bytes that violate the protocol. The connection converts it to `PROTOCOL` and closes. */
 
-/** Thrown by the decoder. `reason` describes the problem and never includes the data. */
+/** Thrown by the decoder. The message describes the problem and never includes the data. */
 export class MalformedMessage extends Error {
-  constructor(reason: string) {
-    super(reason);
-    this.name = 'MalformedMessage';
-  }
+  override name = 'MalformedMessage';
 }
