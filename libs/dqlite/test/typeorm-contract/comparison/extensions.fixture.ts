@@ -13,7 +13,7 @@ import {
   UpdateQueryBuilder,
 } from 'typeorm';
 import { ApplicationCode } from '../find-cache.fixture.js';
-import { type Generated, keyOf } from './models.fixture.js';
+import { type Generated, keyOf, TENANTS } from './models.fixture.js';
 
 type Builder = SelectQueryBuilder<ObjectLiteral>;
 /** Adds the tenant's condition to a builder. */
@@ -21,7 +21,7 @@ type Restrict = (builder: Builder) => void;
 
 export class Application extends ApplicationCode {
   /** The tenant of the current request. */
-  tenant = 1;
+  tenant = TENANTS[0];
   /** The filter and `afterLoad` do nothing for the queries that run in this scope. */
   readonly unobserved = new AsyncLocalStorage<true>();
 }

@@ -23,6 +23,12 @@ const TIMES = [
 ];
 const LABELS = ['a', 'B', "it's", 'é', ':rank', '2026-01-31T00:10:00Z', '7', '?'];
 
+/**
+ * Tenants and devices start at 2. TypeORM writes numbers into the SQL, and SQLite plans a comparison with the literal 0
+ * or 1 as that of a flag.
+ */
+export const TENANTS = [2, 3];
+
 /** Rows are numbered. The first ones exist at the start, and operations also name the others. */
 export const STORED_ROWS = 8;
 export const ALL_ROWS = 14;
@@ -125,7 +131,7 @@ export const ownerKey = (model: Model, n: number): ObjectLiteral => KEYS[model.o
 /** The value that the application has for a field. Values of different `n` can be equal. */
 export function valueOf(model: Model, field: Field, n: number): unknown {
   if (field === 'id') return sampleKey(model, n).id;
-  if (field === 'rank') return 1 + (n % 3);
+  if (field === 'rank') return 2 + (n % 3);
   if (field === 'label') return LABELS[n] ?? `label ${n}`;
   return timeValue(model, new Date(TIMES[n % TIMES.length]));
 }
@@ -143,7 +149,7 @@ export function parameterOf(model: Model, field: Field, n: number): unknown {
 export function sampleOf(model: Model, n: number, variant = n): ObjectLiteral {
   return {
     ...sampleKey(model, n),
-    tenant: 1 + (n % 2),
+    tenant: TENANTS[n % 2],
     ...withField(model, 'rank', valueOf(model, 'rank', variant >> 1)),
     ...withField(model, 'label', valueOf(model, 'label', variant)),
     ...withField(model, 'at', n === 5 ? null : valueOf(model, 'at', variant)),
@@ -229,7 +235,7 @@ export async function fill(db: DataSource, model: Model): Promise<void> {
     const list = INDEXES[columns].map((it) => quote(columnOf(model, it)) + order);
     await db.query(`CREATE INDEX by_${columns} ON ${quote(model.table)} (${list.join(', ')})`);
   }
-  const owners = [0, 1, 2].map((n) => ({ ...ownerKey(model, n), tenant: 1 + (n % 2) }));
+  const owners = [0, 1, 2].map((n) => ({ ...ownerKey(model, n), tenant: TENANTS[n % 2] }));
   await db.manager.insert('Owner', owners);
   await db.manager.insert(
     'Sample',

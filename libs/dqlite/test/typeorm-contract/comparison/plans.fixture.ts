@@ -106,7 +106,8 @@ function scansTable(plans: readonly string[]): boolean {
 export function isAboutAsCheap(ours: Work, theirs: Work): boolean {
   // Only the planner's estimates decide whether a limit ends a scan early. This bound still rejects nested scans.
   if (theirs.scans) return ours.steps <= 25 * Math.max(theirs.steps, 5 * ADDED_ROWS);
+  // With many rows, the steps for each row dominate. A negated range with a join takes the most.
+  if (theirs.steps >= ADDED_ROWS) return ours.steps <= 25 * theirs.steps;
   const isLongScan = ours.scans && ours.steps >= ADDED_ROWS;
-  if (isLongScan && theirs.steps < ADDED_ROWS) return false;
-  return ours.steps <= 10 * theirs.steps + 400;
+  return !isLongScan && ours.steps <= 10 * theirs.steps + 400;
 }

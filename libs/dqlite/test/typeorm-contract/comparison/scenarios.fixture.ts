@@ -4,7 +4,7 @@ import type { DataSource, EntityManager } from 'typeorm';
 import { DqliteDataSource } from '../../../src/typeorm/data-source.js';
 import { rarely } from '../find-one.fixture.js';
 import { type Application, FILTERS, installFilter, SUBSCRIBERS } from './extensions.fixture.js';
-import { fill, type Generated, keyOf, MODELS, quote } from './models.fixture.js';
+import { fill, type Generated, keyOf, MODELS, quote, TENANTS } from './models.fixture.js';
 import { ACTIONS, Call, type Operation, OPERATIONS } from './operations.fixture.js';
 import type { Statement } from './plans.fixture.js';
 
@@ -95,7 +95,7 @@ export async function observe(
       const [samples, owners] = [source.getRepository('Sample'), source.getRepository('Owner')];
       for (const operation of step.operations) {
         for (const numbers of operation.calls) {
-          application.tenant = 3 - application.tenant;
+          application.tenant = TENANTS[observations.length % 2];
           const call = new Call(model, operation.shape, numbers, samples, owners);
           const title = `step ${at}: ${operation.action}(${numbers.join(', ')})`;
           const error = await record({ title, step, operation }, () =>
