@@ -3,6 +3,7 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import {
   DataSource,
+  EntityManager,
   EntitySchema,
   InsertQueryBuilder,
   JsonContains,
@@ -11,6 +12,8 @@ import {
   SelectQueryBuilder,
   UpdateQueryBuilder,
 } from 'typeorm';
+import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
+import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -178,6 +181,39 @@ describe("an application's extensions", () => {
     await expect(Object.setPrototypeOf(builder, Custom.prototype).execute()).rejects.toThrow(
       'new YourBuilder(builder)',
     );
+  });
+
+  it.each([
+    ['transaction', EntityManager],
+    ['escapeQueryWithParameters', AbstractSqliteDriver],
+    ['startTransaction', AbstractSqliteQueryRunner],
+  ])('are refused if they replace %s(), which the data source implements', async (name, type) => {
+    using patch = patcher();
+    patch(type.prototype, name, (call) => call());
+
+    await expect(db.transaction((manager) => manager.count('doc'))).rejects.toThrow(
+      `Replacing ${name}() in the class`,
+    );
+  });
+
+  it('run if they wrap transaction() on the instance, or the methods that OpenTelemetry wraps', async () => {
+    using patch = patcher();
+    const called: string[] = [];
+    const trace = (target: object, name: string) =>
+      patch(target, name, (call) => (called.push(name), call()));
+    trace(db.manager, 'transaction');
+    trace(DataSource.prototype, 'query');
+    trace(SelectQueryBuilder.prototype, 'getMany');
+    for (const name of ['save', 'find', 'increment']) trace(EntityManager.prototype, name);
+
+    await db.transaction(async (manager) => {
+      await manager.query('SELECT 1');
+      await manager.find('doc');
+      await manager.increment('doc', { id: 0 }, 'views', 1);
+      await manager.save('doc', []);
+    });
+
+    expect(called).toEqual(['transaction', 'query', 'find', 'getMany', 'increment', 'save']);
   });
 
   it('are refused if an override would hide one of their methods', () => {

@@ -3,6 +3,8 @@
  * that method is still the one that its class declares. The source of a class contains the source of each such method,
  * also in a bundle, so this check recognizes a replacement that was made before this package was loaded.
  */
+import { DqliteError } from '../../errors/index.js';
+
 export interface Class {
   readonly prototype: object;
 }
@@ -26,7 +28,7 @@ export function originalMethods(
 ): (object: object) => boolean {
   const source = classes.map(sourceOf).join('\n');
   // Without the source, as after a compiler has turned the classes into functions, nothing can be proved.
-  if (!classes.every((it) => sourceOf(it).startsWith('class'))) return () => false;
+  if (!classes.every(hasSource)) return () => false;
   const all = classes.flatMap((it) =>
     Object.getOwnPropertyNames(only === 'static' ? it : it.prototype),
   );
@@ -64,6 +66,31 @@ export function originalMethods(
     values = current;
     return isOriginal;
   };
+}
+
+/**
+ * For the methods that we implement without always calling TypeORM's.
+ *
+ * @returns a check that throws the DqliteError `MISUSE` if the application has replaced one of them on a prototype
+ */
+export function requireOriginal(
+  owner: string,
+  type: Class,
+  names: readonly string[],
+): (prototype?: object) => void {
+  const isOriginal = hasSource(type) ? originalMethods([type], names) : () => true;
+  return (prototype = type.prototype) => {
+    if (isOriginal(prototype)) return;
+    const name = names.find((it) => !originalMethods([type], [it])(prototype));
+    throw new DqliteError('MISUSE', {
+      what: `Replacing ${name}() in the class of ${owner}`,
+      reason: 'the data source implements that method itself; wrap it on the instance instead',
+    });
+  };
+}
+
+function hasSource(type: Class): boolean {
+  return sourceOf(type).startsWith('class');
 }
 
 function sourceOf(code: object): string {

@@ -9,6 +9,7 @@ import {
   TableColumn,
 } from 'typeorm';
 import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
+import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { TableUtils } from 'typeorm/schema-builder/util/TableUtils.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
@@ -23,6 +24,7 @@ import {
   wasDeclaredAs,
 } from '../values/column-types.js';
 import { asHydrated } from './hydrated-values.js';
+import { requireOriginal } from './original-methods.js';
 import { defaultInUtc, translateDefault } from '../values/defaults.js';
 import {
   ARRAY_TYPE,
@@ -48,6 +50,31 @@ const TYPEORM_NOW_DEFAULT = "datetime('now')";
 
 /** TypeORM's `ColumnType` lists only the types of its own drivers. */
 const OWN_TYPES = [ENUM_TYPE, ARRAY_TYPE] as string[] as ColumnType[];
+
+const requireOriginalDriver = requireOriginal('the SQLite driver', AbstractSqliteDriver, [
+  'connect',
+  'createFullType',
+  'createGeneratedMap',
+  'disconnect',
+  'escapeQueryWithParameters',
+  'isReturningSqlSupported',
+  'normalizeType',
+  'prepareHydratedValue',
+  'preparePersistentValue',
+  'wrapWithJsonFunction',
+]);
+const requireOriginalRunner = requireOriginal(
+  'the SQLite query runner',
+  AbstractSqliteQueryRunner,
+  [
+    'clearTable',
+    'commitTransaction',
+    'connect',
+    'rollbackTransaction',
+    'startTransaction',
+    'stream',
+  ],
+);
 
 export class PooledDriver extends AbstractSqliteDriver {
   private current: SqlEngine | undefined;
@@ -107,6 +134,8 @@ export class PooledDriver extends AbstractSqliteDriver {
    * read-only runner, whose transactions are deferred and reject writes.
    */
   createQueryRunner(mode: ReplicationMode): PooledQueryRunner {
+    requireOriginalDriver();
+    requireOriginalRunner();
     const level = ambientLevel(this);
     return level ? new JoinedQueryRunner(this, level) : new PooledQueryRunner(this, mode);
   }

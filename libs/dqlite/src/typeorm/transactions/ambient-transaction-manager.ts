@@ -16,6 +16,7 @@ import { DqliteError, errorAfterCommit } from '../../errors/index.js';
 import { hasAutocommitted } from '../compat/autocommit.js';
 import { FindingManager } from '../compat/finds/finding-manager.js';
 import { whilePersisting } from '../compat/hydrated-values.js';
+import { requireOriginal } from '../compat/original-methods.js';
 import { baseOf } from '../compat/overrides.js';
 import { disableLocalReads } from '../compat/schema-query-runner.js';
 import {
@@ -30,10 +31,9 @@ import {
   type TransactionWork as Work,
 } from './transactional-query-runner.js';
 
-/**
- * Makes each write transaction ambient for its callback. Read transactions are not ambient, so writes can run
- * concurrently with them.
- */
+const requireOriginalManager = requireOriginal('an entity manager', EntityManager, ['transaction']);
+
+/** Makes each transaction ambient for its callback. */
 export class AmbientTransactionManager extends FindingManager {
   override getTreeRepository<Entity extends ObjectLiteral>(
     target: EntityTarget<Entity>,
@@ -79,6 +79,7 @@ export class AmbientTransactionManager extends FindingManager {
   override transaction<T>(work: Work<T>): Promise<T>;
   override transaction<T>(isolation: IsolationLevel, work: Work<T>): Promise<T>;
   override async transaction<T>(first: IsolationLevel | Work<T>, second?: Work<T>): Promise<T> {
+    requireOriginalManager(baseOf(this));
     const work = typeof first === 'function' ? first : second;
     if (work === undefined) {
       throw new DqliteError('MISUSE', {
