@@ -28,7 +28,7 @@ import { checkAllowDifferences, chooseRules, suggestPortedFrom } from './choose-
 import type { PortedFrom } from './values/value-type.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryCalls, type RetryCallOptions } from './transactions/retry-calls.js';
-import { IncrementManager } from './writes/increment-manager.js';
+import { AmbientTransactionManager } from './transactions/ambient-transaction-manager.js';
 import { afterQueuedWrites } from './transactions/optimistic/after-queued-writes.js';
 import { withoutAmbientTransaction, ambientLevel } from './transactions/transaction-scope.js';
 
@@ -282,7 +282,11 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   override createEntityManager(queryRunner?: QueryRunner): EntityManager {
-    return addOverrides(super.createEntityManager(queryRunner), EntityManager, IncrementManager);
+    return addOverrides(
+      super.createEntityManager(queryRunner),
+      EntityManager,
+      AmbientTransactionManager,
+    );
   }
 
   /**

@@ -38,9 +38,7 @@ const tracedEngines = new WeakMap<SqlEngine, SqlEngine>();
 
 /** Wraps each engine only once. */
 export function tracedEngine(engine: SqlEngine): SqlEngine {
-  let traced = tracedEngines.get(engine);
-  if (traced === undefined) tracedEngines.set(engine, (traced = wrapEngine(engine, tracer)));
-  return traced;
+  return tracedEngines.getOrInsertComputed(engine, () => wrapEngine(engine, tracer));
 }
 
 export function tracedConnection(connection: SqlConnection): SqlConnection {

@@ -5,11 +5,13 @@
 import type { ObjectLiteral, QueryBuilder, QueryRunner } from 'typeorm';
 import { databaseErrorOf, errorAfterCommit } from '../../errors/index.js';
 import { afterQueuedWrites } from '../transactions/optimistic/after-queued-writes.js';
-import { type InterceptedQuery, interceptQuery } from './execute-hooks.js';
+import { type InterceptedQuery, interceptQuery, restoreRaw } from './execute-hooks.js';
+import { markHydrated } from './hydrated-values.js';
 import { callsListeners } from './listeners.js';
 import { disableLocalReads } from './schema-query-runner.js';
 
 type Builder = QueryBuilder<ObjectLiteral>;
+type WriteResult = { raw: unknown; generatedMaps?: ObjectLiteral[] };
 
 /** The builders whose current execution has committed its write, and the runners of such builders. */
 const committed = new WeakSet<Builder | QueryRunner>();
@@ -35,9 +37,19 @@ export function writingRunner(
 }
 
 /** Calls the `execute()` of a builder that uses {@link writingRunner}. */
-export async function executeWrite<T>(builder: Builder, execute: () => Promise<T>): Promise<T> {
+export async function executeWrite<T extends WriteResult>(
+  builder: Builder,
+  execute: () => Promise<T>,
+): Promise<T> {
   try {
-    return await afterQueuedWrites(builder.dataSource.driver, builder['queryRunner'], execute);
+    const result = await afterQueuedWrites(
+      builder.dataSource.driver,
+      builder['queryRunner'],
+      execute,
+    );
+    restoreRaw(result);
+    markHydrated(builder.expressionMap, result.generatedMaps);
+    return result;
   } catch (error) {
     throw committed.has(builder) ? errorAfterWrite(error, callsListeners(builder)) : error;
   } finally {

@@ -6,8 +6,6 @@ import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transfor
 import type { SqlRow } from '../../engine/engine.js';
 import { wrapMethod } from './original-methods.js';
 
-let isPatched = false;
-
 /**
  * Lets TypeORM load the relation ids of an entity with a bigint key, which `save()` does to detect changes.
  *
@@ -15,8 +13,6 @@ let isPatched = false;
  * process. It affects only calls that would otherwise throw.
  */
 export function allowBigintKeys(): void {
-  if (isPatched) return;
-  isPatched = true;
   wrapMethod(
     RawSqlResultsToEntityTransformer,
     'hashEntityIds',

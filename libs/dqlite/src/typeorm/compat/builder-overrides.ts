@@ -14,12 +14,15 @@ import {
   UpdateQueryBuilder,
 } from 'typeorm';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
+import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
 import { rulesOf } from '../values/value-rules.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
+import { storedCondition } from './finds/find-conditions.js';
 import { SqliteInsertBuilder } from './insert-query-builder.js';
 import { wrapMethod } from './original-methods.js';
-import { addOverrides, hasOverrides } from './overrides.js';
+import { addOverrides, hasOverrides, ownClass } from './overrides.js';
+import { withColumnNames } from './property-names.js';
 import { requireApi } from './require-api.js';
 import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { ambientRelationBuilder } from './unawaited-operations.js';
@@ -27,19 +30,31 @@ import { DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 type Builder = QueryBuilder<ObjectLiteral>;
 
+/** The overrides of every kind of builder, unless that kind has its own. */
+export abstract class CommonOverrides extends ownClass(QueryBuilder)<ObjectLiteral> {
+  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
+    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
+  }
+
+  protected override getWherePredicateCondition(
+    path: string,
+    value: unknown,
+  ): WhereClauseCondition {
+    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
+  }
+}
+
 /** The data source holds the function, so that several copies of this package can share TypeORM's prototype. */
 const ADOPT = Symbol.for('microcluster.adoptBuilder');
-let isPatched = false;
 
 /** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` if TypeORM's builders no longer assign their data source */
 export function overrideBuilders(dataSource: DataSource): void {
   Object.defineProperty(dataSource, ADOPT, { value: adopt });
-  if (!isPatched) patchBuilders();
-  isPatched = true;
   requireApi(hasOverrides(new SelectQueryBuilder(dataSource)), 'the constructor of QueryBuilder');
 }
 
-function patchBuilders(): void {
+/** Call it once in a process, before {@link overrideBuilders}. */
+export function patchBuilders(): void {
   // The constructor's assignment is the only step that all builders take. It leaves an ordinary property.
   Object.defineProperty(QueryBuilder.prototype, 'dataSource', {
     configurable: true,
@@ -86,6 +101,6 @@ function adopt(builder: Builder): void {
     [DeleteQueryBuilder, DqliteDeleteQueryBuilder],
   ] as const;
   const kind = kinds.find(([type]) => builder instanceof type);
-  if (kind) addOverrides(builder, kind[0], kind[1]);
+  if (kind) addOverrides(builder, kind[0], kind[1], CommonOverrides);
   else if (builder instanceof RelationQueryBuilder) ambientRelationBuilder(builder);
 }

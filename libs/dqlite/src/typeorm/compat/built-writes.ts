@@ -34,12 +34,10 @@ const caches = new WeakMap<readonly EntityMetadata[], LRUCache<string, { sql: st
 /** Gives TypeORM's timestamps milliseconds, adds the assignments for `onUpdate`, and returns `jsonb` as text. */
 export function adjustWrite(built: string, entities: readonly EntityMetadata[]): string {
   if (!MAY_APPLY.test(built)) return built;
-  let cache = caches.get(entities);
-  if (cache === undefined) {
+  const cache = caches.getOrInsertComputed(entities, () => {
     const tables = tablesOf(entities);
-    cache = sqlCache((sql) => ({ sql: adjusted(sql, tables) }));
-    caches.set(entities, cache);
-  }
+    return sqlCache((sql) => ({ sql: adjusted(sql, tables) }));
+  });
   return cache.memo(built).sql;
 }
 
@@ -78,11 +76,7 @@ function returnJsonbAsText(sql: string, { jsonb }: EntityTable): string {
 function tablesOf(entities: readonly EntityMetadata[]): Map<string, EntityTable> {
   const tables = new Map<string, EntityTable>();
   for (const { tablePath, columns } of entities) {
-    const table = tables.get(tablePath) ?? {
-      setOnUpdate: new Set(),
-      jsonb: new Map(),
-    };
-    tables.set(tablePath, table);
+    const table = tables.getOrInsert(tablePath, { setOnUpdate: new Set(), jsonb: new Map() });
     for (const column of columns) {
       if (column.type === 'jsonb' && !column.isVirtualProperty)
         table.jsonb.set(foldName(column.databaseName), column.databaseName);

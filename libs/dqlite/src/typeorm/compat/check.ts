@@ -33,9 +33,15 @@ import { ApplyValueTransformers } from 'typeorm/util/ApplyValueTransformers.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { isDqliteError } from '../../errors/index.js';
 import { NOW } from '../values/column-types.js';
+import { CommonOverrides } from './builder-overrides.js';
 import { adjustWrite } from './built-writes.js';
+import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
+import type { Class } from './original-methods.js';
+import { MysqlUpdateBuilder } from './ported/mysql-update-builders.js';
 import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
+import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { COPY } from './table-rebuild.js';
+import { DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 /**
  * TypeORM selects drivers and SQL dialects by name, and has no way to register another. These options select SQLite. The
@@ -43,21 +49,23 @@ import { COPY } from './table-rebuild.js';
  */
 export const POSE_AS_SQLITE = { type: 'better-sqlite3', database: 'main', driver: {} } as const;
 
-const WHERE_METHODS = ['createCteExpression', 'createParameter', 'getWherePredicateCondition'];
-const WRITE_METHODS = [
-  'createReturningExpression',
-  'execute',
+/** For a class that has nothing but overrides. */
+function overridesOf({ prototype }: Class): string[] {
+  return Object.getOwnPropertyNames(prototype).filter((name) => name !== 'constructor');
+}
+
+const BUILDER_METHODS = [
+  ...overridesOf(CommonOverrides),
+  'createCteExpression',
+  'createParameter',
+  'createWhereClausesExpression',
   'getMainTableName',
   'getTableName',
-  'obtainQueryRunner',
 ];
 const UPDATE_METHODS = [
-  ...WHERE_METHODS,
-  ...WRITE_METHODS,
-  'createLimitExpression',
-  'createOrderByExpression',
-  'createWhereExpression',
-  'replacePropertyNamesForTheWholeQuery',
+  ...BUILDER_METHODS,
+  ...overridesOf(DqliteUpdateQueryBuilder),
+  ...overridesOf(MysqlUpdateBuilder),
 ];
 
 /** The methods that we call, override or patch. The class names are explicit because bundlers rename classes. */
@@ -103,24 +111,13 @@ export const REQUIRED_METHODS: readonly (readonly [
     'SelectQueryBuilder',
     SelectQueryBuilder.prototype,
     [
-      ...WHERE_METHODS,
+      ...BUILDER_METHODS,
+      ...overridesOf(DqliteSelectQueryBuilder),
       'applyFindOptions',
       'buildWhere',
-      'computeDistinctCountExpression',
       'createComment',
-      'createLimitOffsetExpression',
-      'createLockExpression',
       'createOrderByCombinedWithSelectExpression',
-      'createSelectDistinctExpression',
-      'createWhereClausesExpression',
-      'executeEntitiesAndRawResults',
       'getPredicates',
-      'getQueryAndParameters',
-      'getSql',
-      'loadRawResults',
-      'mergeExpressionMap',
-      'obtainQueryRunner',
-      'replacePropertyNamesForTheWholeQuery',
       'validateOrderByCondition',
     ],
   ],
@@ -128,15 +125,16 @@ export const REQUIRED_METHODS: readonly (readonly [
     'InsertQueryBuilder',
     InsertQueryBuilder.prototype,
     [
-      ...WHERE_METHODS,
-      ...WRITE_METHODS,
+      ...BUILDER_METHODS,
       'createColumnValueExpression',
       'createInsertExpression',
+      'createReturningExpression',
       'createUpsertConditionExpression',
       'createValuesExpression',
+      'execute',
       'getInsertedColumns',
       'getValueSets',
-      'replacePropertyNamesForTheWholeQuery',
+      'obtainQueryRunner',
     ],
   ],
   ['UpdateQueryBuilder', UpdateQueryBuilder.prototype, UPDATE_METHODS],
@@ -144,14 +142,7 @@ export const REQUIRED_METHODS: readonly (readonly [
   [
     'DeleteQueryBuilder',
     DeleteQueryBuilder.prototype,
-    [
-      ...WHERE_METHODS,
-      'createWhereClausesExpression',
-      'execute',
-      'getWhereCondition',
-      'obtainQueryRunner',
-      'replacePropertyNamesForTheWholeQuery',
-    ],
+    [...BUILDER_METHODS, ...overridesOf(DqliteDeleteQueryBuilder)],
   ],
   [
     'RawSqlResultsToEntityTransformer',

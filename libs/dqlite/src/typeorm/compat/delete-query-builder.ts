@@ -8,14 +8,11 @@ import {
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { executeWrite, writingRunner } from './autocommit.js';
-import { storedCondition } from './finds/find-conditions.js';
 import { ownClass } from './overrides.js';
-import { withColumnNames } from './property-names.js';
 
 /** SQLite stops planning a chain of several thousand keys, and then tests each row against all of them. */
 export const MAX_KEYS_PER_CONDITION = 1000;
 
-/** Converts the operands of conditions to their stored form. */
 export class DqliteDeleteQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
   DeleteQueryBuilder,
 )<Entity> {
@@ -45,16 +42,5 @@ export class DqliteDeleteQueryBuilder<Entity extends ObjectLiteral> extends ownC
       (part) => select + this.createWhereClausesExpression(part),
     );
     return `(${key}) IN (SELECT * FROM (${selects.join(' UNION ALL ')}))`;
-  }
-
-  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
-    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
-  }
-
-  protected override getWherePredicateCondition(
-    path: string,
-    value: unknown,
-  ): WhereClauseCondition {
-    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
 }

@@ -85,8 +85,7 @@ function knownKey(
   if (map.queryType !== 'insert' || map.onIgnore || map.onUpdate) return undefined;
   if (given === undefined) return column.getEntityValue(map.locallyGenerated[row] ?? {});
   // PostgreSQL and MySQL can discard a given id.
-  const mayDiscard =
-    column.generationStrategy === 'increment' && rulesOf(dataSource).discardsGivenIds;
+  const mayDiscard = column.generationStrategy === 'increment' && rulesOf(dataSource).isPorted;
   const isKept = column.isPrimary && !mayDiscard && given !== null && typeof given !== 'function';
   return isKept ? given : undefined;
 }

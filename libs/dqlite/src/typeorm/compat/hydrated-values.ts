@@ -2,9 +2,9 @@
  * `save()` hydrates the values that a statement has returned a second time. That would corrupt JSON values and the
  * values of columns with a transformer, so they are wrapped in a marker that the driver recognizes.
  */
-import type { DataSource, ObjectLiteral } from 'typeorm';
+import type { DataSource, EntityMetadata, ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { EntityMetadata } from 'typeorm/metadata/EntityMetadata.js';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { AsyncScopes } from '../async-scopes.js';
 
 const persisting = new AsyncScopes<true>();
@@ -18,11 +18,9 @@ class Hydrated {
 
 /** Runs an entity manager method that saves entities. */
 export function whilePersisting<T>({ entityMetadatas }: DataSource, save: () => T): T {
-  let isNeeded = hasMarkedColumns.get(entityMetadatas);
-  if (isNeeded === undefined) {
-    isNeeded = entityMetadatas.some(({ columns }) => columns.some(needsMarker));
-    hasMarkedColumns.set(entityMetadatas, isNeeded);
-  }
+  const isNeeded = hasMarkedColumns.getOrInsertComputed(entityMetadatas, () =>
+    entityMetadatas.some(({ columns }) => columns.some(needsMarker)),
+  );
   return isNeeded ? persisting.run(true, save) : save();
 }
 
@@ -36,18 +34,14 @@ export function asHydrated(value: unknown): { readonly value: unknown } | undefi
   return value instanceof Hydrated ? value : undefined;
 }
 
-/**
- * Marks the values that a statement has generated, if `save()` issued the statement.
- *
- * @param callsListeners the query builder's setting. It is false for `save()`, which calls the listeners itself.
- */
+/** Marks the values that a statement has generated, if `save()` issued the statement. */
 export function markHydrated(
-  metadata: EntityMetadata,
-  generatedMaps: readonly (ObjectLiteral | undefined)[],
-  callsListeners: boolean,
+  { mainAlias, callListeners }: QueryExpressionMap,
+  generatedMaps: readonly (ObjectLiteral | undefined)[] = [],
 ): void {
-  if (callsListeners || persisting.get() !== true) return;
-  const columns = metadata.columns.filter(needsMarker);
+  // The builders of `save()` call no listeners, because it calls them itself.
+  if (callListeners || !mainAlias?.hasMetadata || persisting.get() !== true) return;
+  const columns = mainAlias.metadata.columns.filter(needsMarker);
   for (const map of generatedMaps) {
     if (map === undefined) continue;
     for (const column of columns) {

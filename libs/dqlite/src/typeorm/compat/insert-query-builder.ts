@@ -10,12 +10,10 @@ import {
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../errors/index.js';
-import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
+import { hasReturningClause, completingResult } from './execute-hooks.js';
 import { executeWrite, writingRunner } from './autocommit.js';
-import { markHydrated } from './hydrated-values.js';
 import { originalMethods } from './original-methods.js';
 import { baseOf, ownClass } from './overrides.js';
-import { withColumnNames } from './property-names.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../writes/insert-and-read.js';
 import { hasComputedValues } from '../writes/insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../writes/inserted-keys.js';
@@ -41,13 +39,7 @@ export class DqliteInsertQueryBuilder<Entity extends ObjectLiteral> extends ownC
   override async execute(): Promise<InsertResult> {
     this.rows = [];
     if (!this.completesEntities) this.updateEntity(false);
-    const result = await executeWrite(this, () => super.execute());
-    restoreRaw(result);
-    const { mainAlias, callListeners } = this.expressionMap;
-    if (mainAlias?.hasMetadata) {
-      markHydrated(mainAlias.metadata, result.generatedMaps, callListeners);
-    }
-    return result;
+    return executeWrite(this, () => super.execute());
   }
 
   protected override obtainQueryRunner(): QueryRunner {
@@ -72,10 +64,6 @@ export class DqliteInsertQueryBuilder<Entity extends ObjectLiteral> extends ownC
   /** The statement without RETURNING. */
   protected createWriteExpression(): string {
     return super.createInsertExpression();
-  }
-
-  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
-    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
   }
 
   protected override createValuesExpression(): string {

@@ -33,15 +33,12 @@ const isOriginalComparison = originalMethods(
   [OrmUtils],
   ['compareIds', 'deepCompare', 'compare2Objects'],
 );
-let isPatched = false;
 
 /**
  * TypeORM instantiates its loader itself, so this patches the private method `load` for the whole process. It affects
  * only the query runners of this package.
  */
 export function indexLoadedSubjects(): void {
-  if (isPatched) return;
-  isPatched = true;
   wrapMethod(SubjectDatabaseEntityLoader, 'load', (load: Loader['load']) => {
     const isOriginal = isOriginalLoader({ load });
     return function (this: Loader, operation): Promise<void> {

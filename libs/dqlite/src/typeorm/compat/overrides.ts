@@ -34,13 +34,21 @@ export function ownClass<Type extends Class>(type: Type): Type {
 /**
  * @param type the class of TypeORM of which `object` is an instance
  * @param overrides extends a result of {@link ownClass}
+ * @param common provides the members that `overrides` lacks
  * @throws DqliteError `MISUSE` if a helper of `overrides` would hide a member of the application's subclass
  */
-export function addOverrides<T extends object>(object: T, type: Class, overrides: Class): T {
+export function addOverrides<T extends object>(
+  object: T,
+  type: Class,
+  overrides: Class,
+  common?: Class,
+): T {
   if (hasOverrides(object)) return object;
   const base: object = Object.getPrototypeOf(object);
   const known = prototypes.getOrInsertComputed(overrides, () => new WeakMap());
-  const prototype = known.getOrInsertComputed(base, () => createPrototype(base, type, overrides));
+  const prototype = known.getOrInsertComputed(base, () =>
+    createPrototype(base, type, overrides, common),
+  );
   return Object.setPrototypeOf(object, prototype);
 }
 
@@ -67,8 +75,8 @@ function layerOf(object: object): Layer | undefined {
   return (object as { [LAYER]?: Layer })[LAYER];
 }
 
-function createPrototype(base: object, type: Class, overrides: Class): object {
-  const ours = lineageOf(overrides).slice(0, -1);
+function createPrototype(base: object, type: Class, overrides: Class, common?: Class): object {
+  const ours = [...lineageOf(overrides).slice(0, -1), ...(common ? [common] : [])];
   const { constructor: _, ...members }: PropertyDescriptorMap = Object.assign(
     {},
     ...ours.toReversed().map(({ prototype }) => Object.getOwnPropertyDescriptors(prototype)),

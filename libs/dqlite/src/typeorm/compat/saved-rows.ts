@@ -132,7 +132,11 @@ export class SavedRows {
     const earlier = this.#pendingRow(row);
     if (earlier && isNewRow && earlier.metadata === metadata) earlier.isReused = true;
     else if (earlier?.saved.matches(row)) return earlier;
-    return new SavedRow(this.#saveObject(row, metadata && shapeOf(metadata)), metadata, this);
+    return new SavedRow(
+      this.#saveObject(row, metadata && shapes.getOrInsertComputed(metadata, shapeOf)),
+      metadata,
+      this,
+    );
   }
 
   #pendingRow(entity: object): SavedRow | undefined {
@@ -154,14 +158,9 @@ export class SavedRows {
         ? earlier
         : this.#saveObject(value, member);
     };
-    const names = [...(shape?.keys() ?? [])];
     // Skip the getter of a lazy relation, which would load it.
-    const isLazy = (name: string): boolean => shape?.has(lazyName(name)) === true;
-    return new SavedEntity(
-      object,
-      save,
-      names.filter((name) => !isLazy(name)),
-    );
+    const names = shape?.keys().filter((name) => !shape.has(lazyName(name)));
+    return new SavedEntity(object, save, names);
   }
 
   #saveColumn(value: unknown, column: ColumnMetadata | undefined): SavedValue {
@@ -226,11 +225,8 @@ function hasProperties(value: unknown): value is ObjectLiteral {
 const shapes = new WeakMap<EntityMetadata, Shape>();
 
 function shapeOf(metadata: EntityMetadata): Shape {
-  const known = shapes.get(metadata);
-  if (known) return known;
   const shape: Shape = new Map();
   for (const column of metadata.columns) addColumn(shape, column);
-  shapes.set(metadata, shape);
   return shape;
 }
 

@@ -15,7 +15,6 @@ import { sentSql } from './display-sql.js';
 import { storedCondition } from './finds/find-conditions.js';
 import { singleRowOrder, singleRowQuery, withChanges } from './finds/single-row-find.js';
 import { ownClass } from './overrides.js';
-import { withColumnNames } from './property-names.js';
 import { disableLocalReads } from './schema-query-runner.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
@@ -31,7 +30,7 @@ export function forCaller(
   dataSource: DataSource,
   display: [string, unknown[]],
 ): [string, unknown[]] {
-  return rulesOf(dataSource).convertsRows ? sentSql(display) : display;
+  return rulesOf(dataSource).isPorted ? sentSql(display) : display;
 }
 
 export class DqliteSelectQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
@@ -88,18 +87,13 @@ export class DqliteSelectQueryBuilder<Entity extends ObjectLiteral> extends ownC
    */
   protected override mergeExpressionMap(changes: Partial<QueryExpressionMap>): this {
     const condition = changes.extraAppendedAndWhereCondition;
-    if (!condition || rulesOf(this.dataSource).convertsRows)
-      return super.mergeExpressionMap(changes);
+    if (!condition || rulesOf(this.dataSource).isPorted) return super.mergeExpressionMap(changes);
     const bind = (id: string, at: number): string => {
       this.setParameter(`orm_distinct_id_${at}`, Number(id));
       return `:orm_distinct_id_${at}`;
     };
     const bound = condition.replace(PAGE_IDS, (ids) => ids.split(', ').map(bind).join(', '));
     return super.mergeExpressionMap({ ...changes, extraAppendedAndWhereCondition: bound });
-  }
-
-  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
-    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
   }
 
   protected override getWherePredicateCondition(

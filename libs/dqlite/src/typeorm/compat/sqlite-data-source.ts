@@ -7,10 +7,13 @@ import { DqliteError } from '../../errors/index.js';
 import { checkEntities } from '../values/entity-checks.js';
 import { rulesOf, type ValueRules } from '../values/value-rules.js';
 import { allowBigintKeys } from './bigint-json.js';
-import { overrideBuilders } from './builder-overrides.js';
+import { overrideBuilders, patchBuilders } from './builder-overrides.js';
 import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
 import { indexLoadedSubjects } from './loaded-subjects.js';
 import { PooledDriver } from './pooled-driver.js';
+
+/** The first data source applies these to TypeORM, for the whole process. */
+const pendingPatches = [patchBuilders, allowBigintKeys, indexLoadedSubjects];
 
 /** The part of `DqliteDataSource` that depends on TypeORM's private API. */
 export class SqliteDataSource extends DataSource {
@@ -28,9 +31,8 @@ export class SqliteDataSource extends DataSource {
     checkMembers();
     super({ ...options, ...POSE_AS_SQLITE });
     this.driver = new PooledDriver(this, engine, rules);
+    for (const patch of pendingPatches.splice(0)) patch();
     overrideBuilders(this);
-    allowBigintKeys();
-    indexLoadedSubjects();
   }
 
   override setOptions(options: Parameters<DataSource['setOptions']>[0]): this {

@@ -10,14 +10,10 @@ import type { ReturningType } from 'typeorm/driver/types/ReturningType.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
-import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import { hasReturningClause, completingResult, restoreRaw } from './execute-hooks.js';
+import { hasReturningClause, completingResult } from './execute-hooks.js';
 import { executeWrite, writingRunner } from './autocommit.js';
-import { markHydrated } from './hydrated-values.js';
-import { storedCondition } from './finds/find-conditions.js';
 import { withChanges } from './finds/single-row-find.js';
 import { hasOnlyOriginalMethods, ownClass } from './overrides.js';
-import { withColumnNames } from './property-names.js';
 import { isSetOnUpdate } from '../values/defaults.js';
 import {
   type BuiltQuery,
@@ -31,8 +27,8 @@ import {
 export class DqliteUpdateQueryBuilder<Entity extends ObjectLiteral> extends ownClass(
   UpdateQueryBuilder,
 )<Entity> {
-  override async execute(): Promise<UpdateResult> {
-    return finishResult(this, await executeWrite(this, () => super.execute()));
+  override execute(): Promise<UpdateResult> {
+    return executeWrite(this, () => super.execute());
   }
 
   protected override obtainQueryRunner(): QueryRunner {
@@ -46,17 +42,6 @@ export class DqliteUpdateQueryBuilder<Entity extends ObjectLiteral> extends ownC
   protected override createReturningExpression(type: ReturningType): string {
     const changes = hasReturningClause(this.expressionMap) ? {} : { extraReturningColumns: [] };
     return withChanges(this.expressionMap, changes, () => super.createReturningExpression(type));
-  }
-
-  protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
-    return withColumnNames(this, sql, () => super.replacePropertyNamesForTheWholeQuery(sql));
-  }
-
-  protected override getWherePredicateCondition(
-    path: string,
-    value: unknown,
-  ): WhereClauseCondition {
-    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
 }
 
@@ -113,13 +98,4 @@ export function reloadedColumns(map: QueryExpressionMap): ColumnMetadata[] {
     return extraReturningColumns;
   }
   return [...extraReturningColumns, ...mainAlias.metadata.columns.filter(isSetOnUpdate)];
-}
-
-function finishResult<Entity extends ObjectLiteral>(
-  { expressionMap: { mainAlias, callListeners } }: QueryBuilder<Entity>,
-  result: UpdateResult,
-): UpdateResult {
-  restoreRaw(result);
-  if (mainAlias?.hasMetadata) markHydrated(mainAlias.metadata, result.generatedMaps, callListeners);
-  return result;
 }

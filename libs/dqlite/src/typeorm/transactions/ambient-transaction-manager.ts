@@ -10,6 +10,7 @@ import {
   type QueryRunner,
   QueryRunnerProviderAlreadyReleasedError,
   TreeRepository,
+  type UpdateResult,
 } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError, errorAfterCommit } from '../../errors/index.js';
@@ -25,11 +26,14 @@ import {
 } from '../compat/single-statement-save.js';
 import { AmbientTreeRepository } from '../compat/unawaited-operations.js';
 import { consistencyOf, currentOptions, withSqlOptions } from '../query-options.js';
+import { markAmount } from '../values/exact/increments.js';
 import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
 import {
   TransactionalQueryRunner,
   type TransactionWork as Work,
 } from './transactional-query-runner.js';
+
+type Increment = Parameters<EntityManager['increment']>;
 
 const requireOriginalManager = requireOriginal('an entity manager', EntityManager, ['transaction']);
 
@@ -57,6 +61,15 @@ export class AmbientTransactionManager extends FindingManager {
     return consistency === 'local'
       ? withSqlOptions({ consistency: 'linearizable' }, preload)
       : preload();
+  }
+
+  /** TypeORM writes the amount into the SQL, where a string no longer differs from a number. */
+  override increment(...[entity, conditions, path, amount]: Increment): Promise<UpdateResult> {
+    return super.increment(entity, conditions, path, markAmount(amount));
+  }
+
+  override decrement(...[entity, conditions, path, amount]: Increment): Promise<UpdateResult> {
+    return super.decrement(entity, conditions, path, markAmount(amount));
   }
 
   // Callers see the overloads of `EntityManager`. `Promise<never>` satisfies all of them without repeating them.

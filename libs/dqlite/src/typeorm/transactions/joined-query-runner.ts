@@ -59,7 +59,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
    * That does not apply in a callback that has received this runner, where it is in a transaction too.
    */
   private rejectIndependentTransaction(): void {
-    if (!this.driver.rules.hasIndependentRunners) return;
+    if (!this.driver.rules.isPorted) return;
     if (transactionScopes.find(({ runner }) => runner === this)) return;
     throw new DqliteError('STATEMENT_REFUSED', {
       statement: 'The transaction of a new query runner',

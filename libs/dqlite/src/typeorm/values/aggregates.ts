@@ -1,7 +1,6 @@
 /** The types of COUNT, SUM and AVG, on which `count()`, `sum()` and `average()` are built. */
 import { decimalType, EXACT_DIGITS, floatType, INTEGER_BITS, integerType } from './numbers.js';
-import type { Dialect } from './value-type.js';
-import type { Declaration, ValueType } from './value-type.js';
+import type { Declaration, Dialect, ValueType } from './value-type.js';
 
 /** The decimal places that are added exactly if a column has no scale, or one that exceeds a float. */
 const ASSUMED_SCALE = 8;

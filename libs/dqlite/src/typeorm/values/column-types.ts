@@ -129,11 +129,7 @@ function toForm(value: unknown, form: IntegerForm, column: ColumnMetadata): unkn
 
 /** The TypeScript type in which the column returns an integer beyond 2^53. */
 export function formOf(column: ColumnMetadata): IntegerForm {
-  const known = forms.get(column);
-  if (known) return known;
-  const form = declaredForm(column);
-  forms.set(column, form);
-  return form;
+  return forms.getOrInsertComputed(column, declaredForm);
 }
 
 /**

@@ -90,7 +90,7 @@ function viewSql({ expression = '', dataSource }: EntityMetadata): string {
     return typeof expression === 'string' ? expression : expression(dataSource).getQuery();
   } catch (error) {
     // TypeORM reads a view without building its query, which may need other entities. The declared types then apply.
-    if (rulesOf(dataSource).convertsRows) throw error;
+    if (rulesOf(dataSource).isPorted) throw error;
     return '';
   }
 }

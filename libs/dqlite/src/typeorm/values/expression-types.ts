@@ -3,12 +3,11 @@ import { is, keyword, nameOf, type Nodes, split } from '../../sql/sql-tree.js';
 import { exactDate, exactTimestamp } from './exact/times.js';
 import { countType, totalType } from './aggregates.js';
 import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
-import type { Dialect } from './value-type.js';
 import { type Column, columnNamed, type Columns, type Scope, UNKNOWN } from './scope.js';
 import { familyOf, isEncoded } from './families.js';
 import { branchesOf, identifier } from './syntax.js';
 import { dateType, timestampType } from './times.js';
-import { type ValueType, valueType } from './value-type.js';
+import { type Dialect, type ValueType, valueType } from './value-type.js';
 
 type MaybeType = ValueType | undefined;
 

@@ -3,8 +3,7 @@ import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { foldName } from '../../sql/sql-names.js';
 import type { Nodes, SqlNode } from '../../sql/sql-tree.js';
 import type { InvalidValue } from './parameters.js';
-import type { Dialect } from './value-type.js';
-import type { ValueType } from './value-type.js';
+import type { Dialect, ValueType } from './value-type.js';
 
 /** A column of a table or of a result. */
 export interface Column {

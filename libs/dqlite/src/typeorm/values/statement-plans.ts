@@ -57,8 +57,7 @@ export function resultsOf(sql: string, dataSource: DataSource): Columns {
 }
 
 function plannerOf(dataSource: DataSource): Planner {
-  let planner = planners.get(dataSource.entityMetadatas);
-  if (planner === undefined) {
+  return planners.getOrInsertComputed(dataSource.entityMetadatas, () => {
     const rules = rulesOf(dataSource);
     const schema = entityScope(dataSource);
     const plans = sqlCache((sql): Plan => {
@@ -66,10 +65,8 @@ function plannerOf(dataSource: DataSource): Planner {
       const plan = shape === sql ? undefined : plans.memo(shape);
       return plan?.sql === shape ? { ...plan, sql } : planOf(sql, schema, rules);
     });
-    planner = (sql, prepare) => (prepare ? planOf(sql, schema, rules, prepare) : plans.memo(sql));
-    planners.set(dataSource.entityMetadatas, planner);
-  }
-  return planner;
+    return (sql, prepare) => (prepare ? planOf(sql, schema, rules, prepare) : plans.memo(sql));
+  });
 }
 
 function planOf(sql: string, schema: Scope, rules: ValueRules, prepare?: Preparation): Plan {
@@ -83,7 +80,7 @@ function planOf(sql: string, schema: Scope, rules: ValueRules, prepare?: Prepara
     parameters: editor.parameters,
     differences: editor.differences,
     results,
-    convertRow: rules.convertsRows ? rowConversion(results) : undefined,
+    convertRow: rules.isPorted ? rowConversion(results) : undefined,
   };
 }
 

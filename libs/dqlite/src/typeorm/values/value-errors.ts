@@ -25,7 +25,7 @@ export function computedValueError(error: DqliteError, { reason }: InvalidValue)
   return copyError(error, 'INVALID_PARAMETER', `A computed value cannot be stored: ${reason}`);
 }
 
-/** The same error with another code and message. */
+/** Copies, because the client may still hold the original, for example as the failure of a transaction. */
 export function copyError(error: DqliteError, code: DqliteErrorCode, message: string): DqliteError {
   // The template of CONSTRAINT adds no text.
   return Object.assign(new DqliteError('CONSTRAINT', { reason: message }, error), { code });

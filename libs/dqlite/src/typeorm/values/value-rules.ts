@@ -14,14 +14,10 @@ import type { Dialect, ValueType } from './value-type.js';
 export interface ValueRules {
   readonly dialect: Dialect;
   /**
-   * Whether the rows of a query builder have the values of another driver. TypeORM passes such values to its further
-   * queries, so every parameter is converted, even one that has a stored value.
+   * Whether the application was written for another driver. The rows of a query builder then have that driver's values.
+   * TypeORM passes them to its further queries, so every parameter is converted, even one that has a stored value.
    */
-  readonly convertsRows: boolean;
-  /** Whether an INSERT may generate an id although its entity has one. */
-  readonly discardsGivenIds: boolean;
-  /** Whether the application expects that a new query runner commits independently of an enclosing transaction. */
-  readonly hasIndependentRunners: boolean;
+  readonly isPorted: boolean;
   /** The isolation levels that are accepted in addition to those of SQLite. */
   readonly isolationLevels: readonly IsolationLevel[];
   /** SQL for the element `"each"."atom"` of an array, as the array operators compare it. */

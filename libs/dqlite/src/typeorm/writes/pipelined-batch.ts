@@ -65,7 +65,9 @@ async function buildAll(
   runner: PooledQueryRunner,
   pending: readonly PendingStatement[],
 ): Promise<boolean> {
-  const lookUp = sharedLookUp(runner);
+  const lookedUp = new Map<string, Promise<QueryResult>>();
+  const lookUp: LookUp = (query) =>
+    lookedUp.getOrInsertComputed(JSON.stringify(query), () => runner.query(...query, true));
   const generated = new GeneratedValues();
   const last = pending.findLastIndex(({ source }) => isBuilder(source));
   const started: Promise<void>[] = [];
@@ -208,14 +210,4 @@ function toBatchError(
   const [sql, parameters] = batch[index ?? -1]?.queries[0] ?? ['COMMIT', []];
   const error = toQueryFailedError(runner, sql, parameters, thrown);
   return index === undefined ? error : withIndex(error, index);
-}
-
-function sharedLookUp(runner: PooledQueryRunner): LookUp {
-  const results = new Map<string, Promise<QueryResult>>();
-  return (query) => {
-    const key = JSON.stringify(query);
-    const result = results.get(key) ?? runner.query(...query, true);
-    results.set(key, result);
-    return result;
-  };
 }

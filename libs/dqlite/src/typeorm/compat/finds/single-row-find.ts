@@ -40,7 +40,7 @@ export function singleRowOrder(builder: Builder): OrderByCondition | undefined {
   if (map.take !== 1 || map.skip || joins.length === 0 || !mainAlias?.hasMetadata) return undefined;
   const { cache } = dataSource.options;
   const isCached = map.cache ?? (typeof cache === 'object' && cache.alwaysEnabled);
-  if (isCached || rulesOf(dataSource).convertsRows) return undefined;
+  if (isCached || rulesOf(dataSource).isPorted) return undefined;
   if (!runsOnlyOriginalCode(builder)) return undefined;
   if (!joins.every(joinsOneRow) || !isPlainSelect(map)) return undefined;
 

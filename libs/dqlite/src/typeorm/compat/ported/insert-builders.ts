@@ -7,7 +7,6 @@ import type {
   QueryRunner,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../../errors/index.js';
 import { isBigint } from '../../values/column-types.js';
 import type { Inserted } from '../../writes/insert-and-read.js';
@@ -22,7 +21,6 @@ import {
 import { resultSetHeader } from '../../values/ported/result-set-header.js';
 import type { BuiltQuery } from '../../writes/read-back.js';
 import { interceptQuery } from '../execute-hooks.js';
-import { storedCondition } from '../finds/find-conditions.js';
 import { DqliteInsertQueryBuilder } from '../insert-query-builder.js';
 import { toQueryFailedError } from '../query-events.js';
 import type { Upsert } from '../../writes/upserts.js';
@@ -126,13 +124,6 @@ export class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsert
     const needsAlias = condition || upsert.indexPredicate;
     const aliased = needsAlias ? insert.replace(into, () => `${into} AS ${alias}`) : insert;
     return `${aliased} ${postgresConflictClause(upsert, this.entity, condition)}`;
-  }
-
-  protected override getWherePredicateCondition(
-    path: string,
-    value: unknown,
-  ): WhereClauseCondition {
-    return super.getWherePredicateCondition(path, storedCondition(this, path, value));
   }
 
   /** TypeORM omits a serial column, unless `into()` lists it. */

@@ -3,12 +3,11 @@
  * postpones the write lock, so repositories, subscribers and nested transactions need no special case.
  */
 import type { EntityManager } from 'typeorm';
-import type { SqlCallOptions } from '../../../engine/engine.js';
+import type { SqlCallOptions, SqlConnection } from '../../../engine/engine.js';
 import { databaseErrorOf, DqliteError, errorAfterCommit } from '../../../errors/index.js';
 import type { BatchStatement } from '../../writes/batch-types.js';
 import type { EngineDriver } from '../../compat/schema-query-runner.js';
 import type { SqliteDataSource } from '../../compat/sqlite-data-source.js';
-import type { SqlConnection } from '../../../engine/engine.js';
 import { withIdleTimeout } from '../idle-timeout-connection.js';
 import { PooledQueryRunner } from '../../pooled-query-runner.js';
 import { currentOptions, withSqlOptions } from '../../query-options.js';
@@ -54,9 +53,7 @@ const instances = new WeakMap<Host, OptimisticTransactions>();
 
 /** Creates the state of a data source on first use. */
 export function optimisticTransactionsOf(dataSource: Host): OptimisticTransactions {
-  const instance = instances.get(dataSource) ?? new OptimisticTransactions(dataSource);
-  instances.set(dataSource, instance);
-  return instance;
+  return instances.getOrInsertComputed(dataSource, () => new OptimisticTransactions(dataSource));
 }
 
 class OptimisticTransactions {

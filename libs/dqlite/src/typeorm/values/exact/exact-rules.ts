@@ -9,9 +9,7 @@ import { shapeOf } from './statement-shape.js';
 
 export const EXACT_RULES: ValueRules = {
   dialect: 'sqlite',
-  convertsRows: false,
-  discardsGivenIds: false,
-  hasIndependentRunners: false,
+  isPorted: false,
   isolationLevels: [],
   arrayElementSql: '"each"."atom"',
   createColumnType: createExactType,

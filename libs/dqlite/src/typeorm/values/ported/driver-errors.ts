@@ -102,7 +102,6 @@ export function withDriverFields(
   return Object.assign(error, { dqliteCode: error.code }, fields);
 }
 
-/** The client may still hold the original, for example as the failure of a transaction. */
 /** A value is known if every row of the statement has the same one. */
 function valuesOf({ kind, table, columns }: Violation, write: Write | undefined): string[] {
   const rows = kind !== 'referenced' && write?.table === table?.toLowerCase() ? write?.rows : [];

@@ -17,18 +17,19 @@ export function likeToGlob(pattern: string, folding: Folding): string {
 /** The GLOB pattern that matches exactly this text. */
 export function textToGlob(text: string, folding: Folding): string {
   return text.replaceAll(/[*?[\p{L}]/gu, (character) => {
-    const letters = folding === 'none' ? undefined : letterClasses(folding).get(character);
+    const letters =
+      folding === 'none'
+        ? undefined
+        : classes.getOrInsertComputed(folding, letterClasses).get(character);
     if (letters !== undefined) return `[${letters}]`;
     return '*?['.includes(character) ? `[${character}]` : character;
   });
 }
 
-const classesByFolding = new Map<Folding, ReadonlyMap<string, string>>();
+const classes = new Map<Folding, ReadonlyMap<string, string>>();
 
 /** For each letter that is equal to others, all of them. */
 function letterClasses(folding: Folding): ReadonlyMap<string, string> {
-  const known = classesByFolding.get(folding);
-  if (known !== undefined) return known;
   // MySQL's default collation is the first level of the Unicode Collation Algorithm.
   const compare =
     folding !== 'case and accents'
@@ -40,11 +41,9 @@ function letterClasses(folding: Folding): ReadonlyMap<string, string> {
     if (group?.[0] !== undefined && compare(group[0], letter) === 0) group.push(letter);
     else groups.push([letter]);
   }
-  const classes = new Map(
+  return new Map(
     groups.flatMap((group) => group.map((letter) => [letter, group.join('')] as const)),
   );
-  classesByFolding.set(folding, classes);
-  return classes;
 }
 
 function byLowerCase(a: string, b: string): number {

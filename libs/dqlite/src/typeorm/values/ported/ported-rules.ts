@@ -35,9 +35,7 @@ export const PORTED_RULES: Readonly<Record<PortedFrom, ValueRules>> = {
 function commonRules(database: PortedFrom): ValueRules {
   return {
     dialect: database,
-    convertsRows: true,
-    discardsGivenIds: true,
-    hasIndependentRunners: true,
+    isPorted: true,
     // Accept the weaker levels, because every transaction is serializable.
     isolationLevels: ['READ COMMITTED', 'REPEATABLE READ'],
     // On PostgreSQL, a NULL element equals nothing, like a random blob.
