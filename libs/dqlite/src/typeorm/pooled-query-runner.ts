@@ -219,27 +219,27 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const locking = lockOptimisticCaller(this);
     if (locking) await locking;
     if (statement.kind === 'ddl') this.schemaChanged();
-    switch (statement.kind) {
-      case 'begin':
-        await this.beginNow(
-          statement.beginMode === 'deferred' && /deferred/i.test(sql) ? 'deferred' : 'immediate',
-        );
-        return new QueryResult();
-      case 'commit':
-        await this.commitNow(this.requireTransaction('COMMIT'));
-        return new QueryResult();
-      case 'rollback':
-        await this.rollbackNow(this.requireTransaction('ROLLBACK'));
-        return new QueryResult();
-      default: {
-        const needsDefinitions = statement.kind !== 'ddl' && this.needsDefinitions(given, values);
-        const bind: Bind<BoundStatement> = (definitions) =>
-          definitions ? toEngineStatement([given, values], this.dataSource, definitions) : bound;
-        if (following?.length) return this.runFollowed(bind, following, needsDefinitions);
-        const rebind = needsDefinitions && ((it?: Definitions) => statementCall(bind(it)));
-        return this.toQueryResult(statement, await this.run(statementCall(bound), rebind));
-      }
+    if (isTransactionControl(statement)) {
+      await this.controlTransaction(statement, sql);
+      return new QueryResult();
     }
+    const needsDefinitions = statement.kind !== 'ddl' && this.needsDefinitions(given, values);
+    const bind: Bind<BoundStatement> = (definitions) =>
+      definitions ? toEngineStatement([given, values], this.dataSource, definitions) : bound;
+    if (following?.length) return this.runFollowed(bind, following, needsDefinitions);
+    const rebind = needsDefinitions && ((it?: Definitions) => statementCall(bind(it)));
+    return this.toQueryResult(statement, await this.run(statementCall(bound), rebind));
+  }
+
+  private controlTransaction({ kind, beginMode }: Statement, sql: string): Promise<void> {
+    if (kind === 'begin')
+      return this.beginNow(
+        beginMode === 'deferred' && /deferred/i.test(sql) ? 'deferred' : 'immediate',
+      );
+    if (this.base)
+      return kind === 'commit' ? this.commitNow(this.base) : this.rollbackNow(this.base);
+    const reason = 'no transaction is open on this query runner';
+    throw new DqliteError('STATEMENT_REFUSED', { statement: kind.toUpperCase(), reason });
   }
 
   private async runFollowed(
@@ -370,12 +370,6 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   private needsDefinitions(sql: string, values: readonly unknown[]): boolean {
     return this.driver.rules.definitions?.areNeededBy([sql, values]) === true;
   }
-
-  private requireTransaction(statement: string): TransactionLevel {
-    if (this.base) return this.base;
-    const reason = 'no transaction is open on this query runner';
-    throw new DqliteError('STATEMENT_REFUSED', { statement, reason });
-  }
 }
 
 function statementCall(bound: BoundStatement): Call<SqlResult> {
@@ -419,10 +413,13 @@ function usesCachedSchema({ kind, useQuery }: Statement): boolean {
   return kind === 'ddl' || (kind === 'pragma' && useQuery);
 }
 
+function isTransactionControl({ kind }: Statement): boolean {
+  return kind === 'begin' || kind === 'commit' || kind === 'rollback';
+}
+
 /** Whether the statement begins or ends a transaction, changes a setting, or creates a temporary table. */
-function changesConnectionState({ kind, taints, sql }: Statement): boolean {
-  if (kind === 'begin' || kind === 'commit' || kind === 'rollback') return true;
-  return taints && !ALWAYS_ON.test(sql);
+function changesConnectionState(statement: Statement): boolean {
+  return isTransactionControl(statement) || (statement.taints && !ALWAYS_ON.test(statement.sql));
 }
 
 const ALWAYS_ON = /^pragma\s+foreign_keys\s*=\s*(?:on|yes|true|1)$/i;

@@ -9,7 +9,7 @@ import { requireAllowed } from './differences.js';
 import { columnNamed, type Columns, Scope } from './scope.js';
 import { StatementEditor } from './statement-editor.js';
 import { isExact } from './exact/exact-type.js';
-import { familyOf } from './families.js';
+import { familyOf } from './value-type.js';
 import { parseNodes } from './syntax.js';
 import { rulesOf } from './value-rules.js';
 

@@ -4,10 +4,9 @@ import { exactDate, exactTimestamp } from './exact/times.js';
 import { countType, totalType } from './aggregates.js';
 import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
 import { type Column, columnNamed, type Columns, type Scope, UNKNOWN } from './scope.js';
-import { familyOf, isEncoded } from './families.js';
 import { branchesOf, identifier } from './syntax.js';
 import { dateType, timestampType } from './times.js';
-import { type Dialect, type ValueType, valueType } from './value-type.js';
+import { type Dialect, familyOf, isEncoded, type ValueType, valueType } from './value-type.js';
 
 type MaybeType = ValueType | undefined;
 

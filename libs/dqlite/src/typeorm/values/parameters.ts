@@ -2,9 +2,6 @@
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 
-const INT64_MIN = -(2n ** 63n);
-const INT64_MAX = 2n ** 63n - 1n;
-
 /** Why a column cannot hold a value. With `portedFrom`, it selects the error code. */
 export type InvalidKind = 'syntax' | 'range' | 'length' | 'time' | 'enum' | 'null';
 
@@ -58,8 +55,7 @@ function toSqlParameter(value: unknown, index: number): SqlParameter {
     case 'boolean':
       return value ? 1 : 0;
     case 'bigint':
-      if (value < INT64_MIN || value > INT64_MAX)
-        throw invalid(index, 'it does not fit into 64 bits');
+      if (BigInt.asIntN(64, value) !== value) throw invalid(index, 'it does not fit into 64 bits');
       return value;
     default:
       return toSqlObject(value, index);

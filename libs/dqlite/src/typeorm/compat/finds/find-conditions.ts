@@ -4,7 +4,6 @@ import { DqliteError } from '../../../errors/index.js';
 import { encodeOperand, isArrayColumn, valueTypeOf } from '../../values/codecs.js';
 import { rulesOf } from '../../values/value-rules.js';
 import { conditionColumn } from './condition-columns.js';
-import { skipTakenParameters } from '../parameter-names.js';
 
 /** The SQL of each array operator, given queries for the elements of the column and of the operand. */
 const ARRAY_TESTS: Readonly<Record<string, (column: string, operand: string) => string>> = {
@@ -69,4 +68,18 @@ function unsupported(operator: string, path: string, advice: string): DqliteErro
     what: `${operator} on ${path}`,
     reason: `SQLite cannot evaluate it; ${advice}`,
   });
+}
+
+/**
+ * TypeORM gives a parameter the first free number. The builder of each `Brackets` starts that search at zero, and
+ * `whereInIds()` has one such builder for each composite key. Thousands of keys would therefore take minutes. This lets
+ * a nested builder start at the outermost builder's first free number. Its parameters keep their names.
+ */
+function skipTakenParameters(builder: QueryBuilder<ObjectLiteral>): void {
+  let outermost = builder;
+  while (outermost['parentQueryBuilder']) outermost = outermost['parentQueryBuilder'];
+  if (outermost === builder) return;
+  while (outermost.hasParameter(`orm_param_${outermost['parameterIndex']}`))
+    outermost['parameterIndex'] += 1;
+  builder['parameterIndex'] = Math.max(builder['parameterIndex'], outermost['parameterIndex']);
 }

@@ -18,7 +18,6 @@ import {
   mysqlConflictClause,
   postgresConflictClause,
 } from '../../values/ported/upserts.js';
-import { resultSetHeader } from '../../values/ported/result-set-header.js';
 import type { BuiltQuery } from '../../writes/read-back.js';
 import { interceptQuery } from '../execute-hooks.js';
 import { DqliteInsertQueryBuilder } from '../insert-query-builder.js';
@@ -260,4 +259,26 @@ export class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBui
     if (mayUpdate || isMixed || !isComplete || typeof lastRowid !== 'number') return undefined;
     return generated.includes(false) ? lastRowid : lastRowid - affected + 1;
   }
+}
+
+/**
+ * The result of an INSERT on MySQL. Reading a field that SQLite cannot provide throws, because an application would
+ * take a wrong branch on undefined. Such a field is not enumerable, so that the result can be logged and serialized.
+ */
+function resultSetHeader(fields: { insertId: unknown; affectedRows: unknown }): object {
+  const header = { ...fields };
+  for (const [name, value] of Object.entries(fields)) {
+    if (value !== undefined) continue;
+    Object.defineProperty(header, name, {
+      enumerable: false,
+      get(): never {
+        throw new DqliteError('MISUSE', {
+          what: `raw.${name} is unknown after this write`,
+          reason:
+            "SQLite does not report which rows are new; use the result's identifiers, or read the rows first in the same transaction",
+        });
+      },
+    });
+  }
+  return header;
 }

@@ -21,11 +21,15 @@ export class MysqlUpdateBuilder<E extends ObjectLiteral> extends DqliteUpdateQue
     }
   }
 
+  /** SQLite's UPDATE has no ORDER BY and LIMIT, so a subquery selects the rows. */
   protected override createWhereExpression(): string {
     const where = super.createWhereExpression();
-    if (!this.expressionMap.limit) return where;
+    const { limit } = this.expressionMap;
+    if (!limit) return where;
     const table = this.getTableName(this.getMainTableName());
-    return limitedWhere(this, `${table}${where}${super.createOrderByExpression()}`);
+    const source = `${table}${where}${super.createOrderByExpression()}`;
+    requireRowCounts(limit);
+    return ` WHERE _rowid_ IN (SELECT _rowid_ FROM ${source} LIMIT ${limit})`;
   }
 
   protected override createOrderByExpression(): string {
@@ -59,10 +63,4 @@ function orderedKeyUpdate(builder: QueryBuilder<ObjectLiteral>): string | undefi
     : Object.entries(valuesSet).find(([, value]) => isComputed(value))?.[0];
   const table = mainAlias?.hasMetadata ? mainAlias.metadata.tableName : mainAlias?.tablePath;
   return name && `orderBy() in an update that computes the unique column ${name} of ${table}`;
-}
-
-/** SQLite's UPDATE has no ORDER BY and LIMIT, so a subquery selects the rows. */
-function limitedWhere({ expressionMap }: QueryBuilder<ObjectLiteral>, source: string): string {
-  requireRowCounts(expressionMap.limit);
-  return ` WHERE _rowid_ IN (SELECT _rowid_ FROM ${source} LIMIT ${expressionMap.limit})`;
 }

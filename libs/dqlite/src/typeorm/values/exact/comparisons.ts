@@ -5,7 +5,7 @@ import { InvalidValue } from '../parameters.js';
 import { resolve } from '../expression-types.js';
 import type { Scope } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
-import { familyOf } from '../families.js';
+import { familyOf } from '../value-type.js';
 import { branchesOf, type Comparison, isList } from '../syntax.js';
 import { type ExactType, isExact } from './exact-type.js';
 import { probedBounds } from './range-probes.js';

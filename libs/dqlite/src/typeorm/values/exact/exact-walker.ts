@@ -5,7 +5,7 @@ import { CONVERTED } from '../statement-editor.js';
 import { resolve } from '../expression-types.js';
 import type { Column, Columns, Scope } from '../scope.js';
 import { StatementWalker } from '../statement-walker.js';
-import { familyOf } from '../families.js';
+import { familyOf } from '../value-type.js';
 import { branchesOf, comparisonsIn } from '../syntax.js';
 import { Comparisons } from './comparisons.js';
 import { type ExactType, isExact } from './exact-type.js';

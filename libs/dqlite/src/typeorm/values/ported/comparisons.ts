@@ -7,11 +7,10 @@ import { exactDecimalSql } from '../numbers.js';
 import { requireOrdered } from './ordering.js';
 import type { Scope } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
-import { familyOf, isEncoded } from '../families.js';
 import { unsupported } from './stored-forms.js';
 import { branchesOf, comparisonsIn, isList } from '../syntax.js';
 import { isUtc, timestampSql } from '../times.js';
-import type { ValueType } from '../value-type.js';
+import { familyOf, isEncoded, type ValueType } from '../value-type.js';
 
 const BY_ORDER = /^(?:[<>]=?|BETWEEN)$/;
 

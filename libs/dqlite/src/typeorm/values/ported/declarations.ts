@@ -5,7 +5,6 @@ import { arrayCodec } from '../arrays.js';
 import { InvalidValue } from '../parameters.js';
 import { jsonType } from './json.js';
 import { booleanType, decimalType, floatType, integerType, yearType } from '../numbers.js';
-import type { PortedFrom } from '../value-type.js';
 import {
   bytesType,
   enumType,
@@ -15,7 +14,14 @@ import {
   uuidType,
 } from './strings.js';
 import { dateType, timestampType, timeType } from '../times.js';
-import { checked, type Declaration, needs, type ValueType, valueType } from '../value-type.js';
+import {
+  checked,
+  type Declaration,
+  needs,
+  type PortedFrom,
+  type ValueType,
+  valueType,
+} from '../value-type.js';
 import { serializesItself } from '../codecs.js';
 import type { DeclaredColumn } from '../value-rules.js';
 

@@ -3,11 +3,10 @@ import { is, itemsOf, keyword, type Nodes } from '../../../sql/sql-tree.js';
 import { resolve } from '../expression-types.js';
 import type { Scope } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
-import { familyOf } from '../families.js';
 import { type Operation, operandSql } from './stored-forms.js';
 import { branchesOf, COMPARISON } from '../syntax.js';
 import { untranslated } from './untranslated.js';
-import { parameterText, type ValueType } from '../value-type.js';
+import { familyOf, parameterText, type ValueType } from '../value-type.js';
 
 const MODIFYING = /^JSON_(?:SET|INSERT|REPLACE)$/;
 

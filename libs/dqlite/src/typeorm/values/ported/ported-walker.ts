@@ -3,12 +3,7 @@ import { type Group, keyword, type Nodes, split } from '../../../sql/sql-tree.js
 import { NOW } from '../column-types.js';
 import { sqliteCollation } from '../mapped-types.js';
 import { exactTotalSql } from '../aggregates.js';
-import {
-  addOmitted,
-  convertAssignment,
-  convertInsertedRows,
-  convertSelectedValues,
-} from './assignments.js';
+import { Assignments } from './assignments.js';
 import { convertComparisons } from './comparisons.js';
 import { resolve } from '../expression-types.js';
 import { toRowCount } from './limits.js';
@@ -19,6 +14,8 @@ import { StatementWalker } from '../statement-walker.js';
 import { identifier, isSubquery } from '../syntax.js';
 
 export class PortedWalker extends StatementWalker {
+  private readonly assignments = new Assignments(this.editor);
+
   protected override visitClause(name: string, nodes: Nodes, scope: Scope): void {
     super.visitClause(name, nodes, scope);
     if (name === 'LIMIT') for (const node of nodes) this.editor.convert([node], toRowCount);
@@ -42,7 +39,7 @@ export class PortedWalker extends StatementWalker {
     previous: string,
     scope: Scope,
   ): void {
-    convertAssignment(column, value, previous, scope, this.editor);
+    this.assignments.convertAssignment(column, value, previous, scope);
   }
 
   /** MySQL evaluates the assignments from left to right, so an expression sees the new values of earlier ones. */
@@ -62,12 +59,12 @@ export class PortedWalker extends StatementWalker {
   }
 
   protected visitInsertedQuery(columns: Columns, query: Nodes, scope: Scope): void {
-    convertSelectedValues(columns, query, this.editor);
-    convertInsertedRows(columns, this.visit(query, scope), query, this.editor);
+    this.assignments.convertSelectedValues(columns, query);
+    this.assignments.convertInsertedRows(columns, this.visit(query, scope), query);
   }
 
   protected override addOmitted(omitted: Columns, insert: Nodes): void {
-    addOmitted(omitted, insert, this.editor);
+    this.assignments.addOmitted(omitted, insert);
   }
 
   protected override convertCall(nodes: Nodes, argument: Nodes, scope: Scope): void {

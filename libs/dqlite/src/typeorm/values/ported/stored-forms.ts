@@ -17,8 +17,14 @@ import type { Column } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
 import { isUtc } from '../times.js';
 import { untranslated } from './untranslated.js';
-import { checked, type Declaration, needs, type ValueType } from '../value-type.js';
-import { type Family, familyOf } from '../families.js';
+import {
+  checked,
+  type Declaration,
+  type Family,
+  familyOf,
+  needs,
+  type ValueType,
+} from '../value-type.js';
 
 /**
  * What an operation does with a value. A family means that it converts the value to a type of that family.
