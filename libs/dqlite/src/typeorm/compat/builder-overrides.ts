@@ -20,7 +20,7 @@ import { rulesOf } from '../values/value-rules.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { storedCondition } from './finds/find-conditions.js';
 import { SqliteInsertBuilder } from './insert-query-builder.js';
-import { wrapMethod } from './original-methods.js';
+import { type Class, wrapMethod } from './original-methods.js';
 import { addOverrides, hasOverrides, ownClass } from './overrides.js';
 import { withColumnNames } from './property-names.js';
 import { requireApi } from './require-api.js';
@@ -91,16 +91,15 @@ function adoptInto(dataSource: DataSource, builder: Builder): void {
 }
 
 function adopt(builder: Builder): void {
-  const { insert = SqliteInsertBuilder, update = DqliteUpdateQueryBuilder } =
-    rulesOf(builder.dataSource).builders ?? {};
-  const kinds = [
-    [SelectQueryBuilder, DqliteSelectQueryBuilder],
-    [InsertQueryBuilder, insert],
-    [UpdateQueryBuilder, update],
-    [SoftDeleteQueryBuilder, update],
-    [DeleteQueryBuilder, DqliteDeleteQueryBuilder],
-  ] as const;
-  const kind = kinds.find(([type]) => builder instanceof type);
-  if (kind) addOverrides(builder, kind[0], kind[1], CommonOverrides);
+  const { builders } = rulesOf(builder.dataSource);
+  const add = (type: Class, overrides: Class): unknown =>
+    addOverrides(builder, type, overrides, CommonOverrides);
+  const update = builders?.update ?? DqliteUpdateQueryBuilder;
+  if (builder instanceof SelectQueryBuilder) add(SelectQueryBuilder, DqliteSelectQueryBuilder);
+  else if (builder instanceof InsertQueryBuilder)
+    add(InsertQueryBuilder, builders?.insert ?? SqliteInsertBuilder);
+  else if (builder instanceof UpdateQueryBuilder) add(UpdateQueryBuilder, update);
+  else if (builder instanceof SoftDeleteQueryBuilder) add(SoftDeleteQueryBuilder, update);
+  else if (builder instanceof DeleteQueryBuilder) add(DeleteQueryBuilder, DqliteDeleteQueryBuilder);
   else if (builder instanceof RelationQueryBuilder) ambientRelationBuilder(builder);
 }

@@ -89,7 +89,7 @@ describe('the check of TypeORM methods', () => {
       DqliteUpdateQueryBuilder,
       DqliteDeleteQueryBuilder,
     ].flatMap(({ prototype }) => {
-      // A class of overrides extends a proxy of TypeORM's prototype.
+      // A class of overrides extends a stand-in for TypeORM's prototype.
       const base: object = Object.getPrototypeOf(prototype).constructor.prototype;
       const checked = REQUIRED_METHODS.find(([, target]) => target === base)?.[2] ?? [];
       return Object.getOwnPropertyNames(prototype).filter(

@@ -24,10 +24,17 @@ const prototypes = new WeakMap<Class, WeakMap<object, object>>();
  * subclass. The class is never instantiated, so its fields cannot have initializers.
  */
 export function ownClass<Type extends Class>(type: Type): Type {
-  const prototype = new Proxy(type.prototype, {
-    get: (target, name, object) =>
-      name === LAYER ? undefined : Reflect.get(layerOf(object)?.base ?? target, name, object),
-  });
+  const prototype: object = Object.create(type.prototype);
+  for (const name of lineageOf(type).flatMap((it) => Object.getOwnPropertyNames(it.prototype))) {
+    if (name === 'constructor') continue;
+    // `super` passes the object to a getter. A Proxy would do the same at several times the cost.
+    Object.defineProperty(prototype, name, {
+      configurable: true,
+      get(this: object): unknown {
+        return ((layerOf(this)?.base ?? type.prototype) as Record<string, unknown>)[name];
+      },
+    });
+  }
   return Object.assign(function () {}, { prototype }) as Class as Type;
 }
 
