@@ -12,8 +12,6 @@ import {
   SelectQueryBuilder,
   UpdateQueryBuilder,
 } from 'typeorm';
-import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
-import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -184,12 +182,15 @@ describe("an application's extensions", () => {
   });
 
   it.each([
-    ['transaction', EntityManager],
-    ['escapeQueryWithParameters', AbstractSqliteDriver],
-    ['startTransaction', AbstractSqliteQueryRunner],
-  ])('are refused if they replace %s(), which the data source implements', async (name, type) => {
+    ['transaction', () => db.manager],
+    ['escapeQueryWithParameters', () => db.driver],
+    ['startTransaction', () => db.createQueryRunner()],
+  ])('are refused if they replace %s(), which the data source implements', async (name, create) => {
+    // TypeORM's prototype is the last one that has the method.
+    let prototype: object = create();
+    while (name in Object.getPrototypeOf(prototype)) prototype = Object.getPrototypeOf(prototype);
     using patch = patcher();
-    patch(type.prototype, name, (call) => call());
+    patch(prototype, name, (call) => call());
 
     await expect(db.transaction((manager) => manager.count('doc'))).rejects.toThrow(
       `Replacing ${name}() in the class`,

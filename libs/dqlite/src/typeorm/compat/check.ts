@@ -37,7 +37,6 @@ import { CommonOverrides } from './builder-overrides.js';
 import { adjustWrite } from './built-writes.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import type { Class } from './original-methods.js';
-import { MysqlUpdateBuilder } from './ported/mysql-update-builders.js';
 import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
 import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { COPY } from './table-rebuild.js';
@@ -65,7 +64,9 @@ const BUILDER_METHODS = [
 const UPDATE_METHODS = [
   ...BUILDER_METHODS,
   ...overridesOf(DqliteUpdateQueryBuilder),
-  ...overridesOf(MysqlUpdateBuilder),
+  'createLimitExpression',
+  'createOrderByExpression',
+  'createWhereExpression',
 ];
 
 /** The methods that we call, override or patch. The class names are explicit because bundlers rename classes. */
