@@ -34,6 +34,15 @@ it('accepts zones with the same offsets, and a member that reports none', () => 
   expect(findingsFor(['Europe/Berlin', 'Europe/Paris', undefined])).toEqual([]);
 });
 
+it('ignores the zone of a witness', () => {
+  const members = ['UTC', 'UTC', 'Asia/Tokyo'].map((zone, at) => {
+    vi.stubEnv('TZ', zone);
+    const placement = { voters: 3, witness: at === 2, failure_domain: '0' };
+    return machine(at + 1, reported(report(at + 1, { time_zone: localTimeZone(YEAR), placement })));
+  });
+  expect(diagnose(healthy({ members })).filter(({ check }) => check === 'time-zones')).toEqual([]);
+});
+
 it('does not compare the offsets of different years', () => {
   expect(findingsFor(Array(3).fill('Europe/Berlin'), [YEAR - 1])).toEqual([]);
 });

@@ -29,9 +29,9 @@ function formatOffset(minutes: number): string {
 
 /** The finding names no member as wrong, because only the operator knows the intended zone. */
 export function checkTimeZones(facts: Facts): Finding[] {
-  // The offsets of another year are not comparable. `checkClocks()` reports a wrong clock.
-  const members = reportersOf(facts).flatMap(({ name, report: { time_zone: zone } }) =>
-    zone?.year === facts.now.getUTCFullYear() ? [{ name, zone }] : [],
+  // The offsets of another year are not comparable. `checkClocks()` reports a wrong clock. A witness stores no dates.
+  const members = reportersOf(facts).flatMap(({ name, report: { time_zone: zone, placement } }) =>
+    zone?.year === facts.now.getUTCFullYear() && !placement.witness ? [{ name, zone }] : [],
   );
   const groups = Map.groupBy(members, ({ zone }) => zone.offsets);
   if (groups.size < 2) return [];
