@@ -13,7 +13,7 @@ import {
   type Repository,
   type ValueTransformer,
 } from 'typeorm';
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { quoteAlways } from '../../src/sql/sql-names.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
@@ -78,6 +78,8 @@ async function compare(
   const found = await Promise.all(conditions.map((it) => rows.findBy(where(it))));
   return found.map((each) => each.map((it) => it['id']).toSorted());
 }
+
+afterEach(() => void vi.unstubAllEnvs());
 
 describe.each(ENGINES)('time columns on $name', (engine) => {
   const databases = databasesOn(engine);
@@ -219,5 +221,166 @@ describe.each(ENGINES)('time columns on $name', (engine) => {
     expect(await source.query('SELECT DISTINCT count, at FROM "row"')).toEqual([
       { count: 0.5, at: 'never' },
     ]);
+  });
+
+  it.each(['2026-01-01T00:00:00+01:00', '2026-01-01 00:00:00+01:00', '2026-01-01T00:00:00'])(
+    'finds a row by its default %s',
+    async (text) => {
+      vi.stubEnv('TZ', 'America/New_York');
+      const { events } = await open({ type: Date, default: text });
+      await events.insert({ id: 4 });
+      const at = new Date(text);
+      expect(await events.findBy({ at })).toEqual([{ id: 4, at }]);
+      expect(await events.countBy({ at: Between(at, at) })).toBe(1);
+    },
+  );
+
+  it('keeps or rejects an inserted literal that is more precise than its column', async () => {
+    const columns = { id, at: { type: Date }, day: { type: 'date' } } as const;
+    const source = await databases.open({ entities: [new EntitySchema({ name: 'row', columns })] });
+    const at = '2026-01-31 12:00:00.123456';
+    const insert = (day: string) =>
+      source.manager.insert('row', { id: 1, at: () => `'${at}'`, day: () => `'${day}'` });
+    await expect.soft(insert('2026-01-31 12:00:00')).rejects.toThrow('a day without a time');
+    await source.manager.clear('row');
+    await insert('2026-01-31 00:00:00');
+    expect(await source.query('SELECT at, day FROM "row"')).toEqual([{ at, day: '2026-01-31' }]);
+  });
+
+  async function openKeyed(at: EntitySchemaColumnOptions) {
+    const parent = new EntitySchema<ObjectLiteral>({
+      name: 'parent',
+      columns: { at: { ...at, primary: true }, note: { type: 'text', nullable: true } },
+      relations: { children: { type: 'one-to-many', target: 'child', inverseSide: 'parent' } },
+    });
+    const child = new EntitySchema<ObjectLiteral>({
+      name: 'child',
+      columns: { id },
+      relations: {
+        parent: { type: 'many-to-one', target: 'parent', inverseSide: 'children' },
+        others: { type: 'many-to-many', target: 'parent', joinTable: true },
+      },
+    });
+    const source = await databases.open({ entities: [parent, child] });
+    return { source, parents: source.getRepository(parent), children: source.getRepository(child) };
+  }
+
+  it('updates and refers to a key that 0.7 stored as a number', async () => {
+    const { source, parents, children } = await openKeyed({ type: Date });
+    const at = NOON.getTime();
+    await source.query('INSERT INTO parent (at) VALUES (?)', [at]);
+    await parents.upsert({ at, note: 'new' }, ['at']);
+    await children.insert({ id: 1, parent: { at } });
+    expect(await source.query('SELECT at, note FROM parent')).toEqual([{ at, note: 'new' }]);
+  });
+
+  it("relates rows to a date key with a transformer's text", async () => {
+    vi.stubEnv('TZ', 'UTC');
+    const { source, parents, children } = await openKeyed({ type: 'date', transformer: ISO });
+    await source.query("INSERT INTO parent (at) VALUES ('2026-02-01')");
+    await parents.save([{ at: MORNING }, { at: NOON }]);
+    const keys = [MORNING, NOON, new Date('2026-02-01')].map((at) => ({ at }));
+    for (const [index, parent] of keys.entries()) {
+      await children.save({ id: index, parent, others: keys });
+      await children.save({ id: index, others: [parent] });
+    }
+    for (const [index, parent] of keys.entries()) {
+      const relations = { parent: true, others: true };
+      expect(await children.find({ where: { parent }, relations })).toMatchObject([
+        { id: index, parent, others: [parent] },
+      ]);
+      expect(await parents.find({ where: parent, relations: { children: true } })).toMatchObject([
+        { children: [{ id: index }] },
+      ]);
+    }
+  });
+
+  it("finds a transformer's text by its day, as BETWEEN does", async () => {
+    vi.stubEnv('TZ', 'UTC');
+    const to = (value: unknown): unknown => (value instanceof Date ? value.toJSON() : value);
+    const { source, events } = await open({ type: 'date', transformer: { ...ISO, to } });
+    await source.query("INSERT INTO event VALUES (4, '2026-01-31')");
+    const day = '2026-01-31';
+    const count = (sql: string, t: unknown) =>
+      events
+        .createQueryBuilder('e')
+        .where(sql, { t, list: [t, '2030-01-01'] })
+        .getCount();
+    for (const t of [day, NOON]) {
+      for (const sql of ['BETWEEN :t AND :t', '= :t', `= '${day}'`, 'IN (:...list)', 'IN (0, :t)'])
+        expect.soft(await count(`e.at ${sql}`, t), sql).toBe(4);
+      for (const sql of ['e.at != :t', 'NOT :t = e.at', 'e.at NOT IN (:...list)'])
+        expect.soft(await count(sql, t), sql).toBe(1);
+    }
+    expect(await count('e.at = :t', NOON.toJSON())).toBe(2);
+    const counts = [];
+    for (const at of [NOON, NOON, day, day, NOON, In([day]), Not(day), Not(In([day]))])
+      counts.push(await events.countBy({ at }));
+    expect(counts).toEqual([2, 2, 4, 4, 2, 4, 1, 1]);
+    const found = [];
+    for (const at of [NOON, NOON, day, day, NOON]) found.push((await events.findBy({ at })).length);
+    expect(found).toEqual([2, 2, 4, 4, 2]);
+  });
+
+  it.each([
+    ["strftime('%Y-%m', at)", '2026-01'],
+    ["strftime('%Y', at)", '2026'],
+    ["strftime('%Y-W%W', at)", '2026-W04'],
+    ['substr(at, 1, 7)', '2026-01'],
+  ])('compares the period %s in a column that is declared as a time', async (sql, period) => {
+    const query = (alias: string): string => `SELECT ${sql} FROM event WHERE id = ${alias}.id`;
+    const virtual = new EntitySchema<ObjectLiteral>({
+      name: 'virtual',
+      columns: { id, at: { type: Date, virtualProperty: true, query } },
+    });
+    const view = new EntitySchema<ObjectLiteral>({
+      name: 'shown',
+      type: 'view',
+      expression: `SELECT id, ${sql} AS at FROM event`,
+      columns: { id: { type: Number }, at: { type: Date } },
+    });
+    const { source } = await open({ type: Date }, virtual, view);
+    await source.query('INSERT INTO "virtual" SELECT id FROM event');
+    for (const entity of [virtual, view]) {
+      const counts = [period, MoreThanOrEqual(period), LessThan(period)].map((at) =>
+        source.manager.countBy(entity, { at }),
+      );
+      expect(await Promise.all(counts)).toEqual([3, 3, 1]);
+    }
+  });
+
+  it('compares the months of a view whose query is unknown', async () => {
+    const columns = { id: { type: Number }, at: { type: Date } };
+    const view = new EntitySchema<ObjectLiteral>({
+      name: 'shown',
+      type: 'view',
+      synchronize: false,
+      columns,
+    });
+    const { source } = await open({ type: Date }, view);
+    await source.query("CREATE VIEW shown AS SELECT id, strftime('%Y-%m', at) AS at FROM event");
+    const counts = ['2026-01', MoreThanOrEqual('2026-01'), LessThan('2026-01')].map((at) =>
+      source.manager.countBy(view, { at }),
+    );
+    expect(await Promise.all(counts)).toEqual([3, 3, 1]);
+  });
+
+  it("keeps an inserted literal that is a transformer's number", async () => {
+    const { source, events } = await open({ type: Date, transformer: TRANSFORMERS.seconds });
+    await events.insert({ id: 4, at: () => "'1769860800'" });
+    expect(await source.query('SELECT at FROM event WHERE id = 4')).toEqual([{ at: 1769860800 }]);
+  });
+
+  it('compares the times of a view whose table has the name of a common table', async () => {
+    const view = new EntitySchema<ObjectLiteral>({
+      name: 'shown',
+      type: 'view',
+      expression: 'SELECT id, at FROM event',
+      columns: { id: { type: Number }, at: { type: Date } },
+    });
+    const { source } = await open({ type: Date }, view);
+    const query = source.createQueryBuilder(view, 'v').where('v.at <= :t', { t: NOON });
+    query.addCommonTableExpression('SELECT 1 AS n', 'event');
+    expect(await query.getRawMany()).toHaveLength(3);
   });
 });

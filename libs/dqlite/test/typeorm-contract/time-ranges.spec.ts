@@ -151,6 +151,26 @@ describe.each(ENGINES.slice(0, 1))('the cost of a range of times', (engine) => {
     });
   });
 
+  const alternatives = (length: number) =>
+    Array.from({ length }, (_, device) => ({ device, at: tenMinutes() }));
+
+  it.each([
+    [20, false],
+    [100, true],
+  ])('is that of its rows among %i alternatives, declared: %s', async (count, isDeclared) => {
+    const visitsOf = await open(entities(isDeclared ? [{ columns: ['device', 'at'] }] : []), [
+      rowsSql(STORED),
+      ...(isDeclared ? [] : ['CREATE INDEX added ON sample (device, at)']),
+    ]);
+    expect(await visitsOf((it) => it.findBy(alternatives(count).toReversed()))).toBeLessThan(60);
+  });
+
+  it('includes a limited number of lookups for an index that is not declared', async () => {
+    const source = await databases.open({ entities: entities() });
+    const { sentSql } = await sentBy(() => source.manager.findBy('sample', alternatives(100)));
+    expect(sentSql.split('pragma_index_list').length).toBeLessThan(70);
+  });
+
   it('includes no probe without a usable index', async () => {
     const visitsOf = await open(entities(), [
       rowsSql(STORED),

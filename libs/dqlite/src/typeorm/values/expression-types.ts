@@ -18,6 +18,9 @@ const SQLITE_FUNCTION =
 export const TEXT_FUNCTION =
   /^(?:CONCAT(?:_WS)?|FORMAT|GROUP_CONCAT|STRING_AGG|INSTR|(?:OCTET_)?LENGTH|LOWER|UPPER|[LR]?TRIM|REPLACE|SUBSTR(?:ING)?)$/;
 
+/** A call that yields text such as a month, even in a column that is declared as a time. */
+const PART_OF_TIME = /^STRFTIME %(?!Y-%m-%d|[FsJ])|^SUBSTR(?:ING)? .* 1 \W* [47]$/;
+
 /** The name in error messages. */
 const name = 'that the query computes';
 
@@ -123,6 +126,8 @@ function callType(call: string, list: Nodes, scope: Scope): MaybeType {
   if (database === 'sqlite' && call === 'DATETIME' && !isLocal(list))
     return exactTimestamp({ database, name, type: 'datetime' });
   if (call === 'DATE') return dateType({ database, name, type: 'date' });
+  if (database === 'sqlite' && PART_OF_TIME.test(`${call} ${list.map(nameOf).join(' ')}`))
+    return valueType({ database, name, type: 'text' }, { encode: (value) => value });
   const [argument = [], ...others] = split(list);
   const { type } = resolve(argument, scope);
   if (call === 'ROUND') return anyNumber(database, roundedScale(type, others[0]));

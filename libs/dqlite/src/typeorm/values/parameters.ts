@@ -25,7 +25,7 @@ export class KeyValue {
   /** @param lookup a query for the key that equals its only parameter */
   constructor(
     readonly lookup: string,
-    readonly text: string,
+    readonly text: string | number | bigint,
     readonly stored: string,
   ) {}
 }

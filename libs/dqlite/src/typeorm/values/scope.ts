@@ -62,6 +62,10 @@ export class Scope {
     return this.tables.get(name)?.() ?? this.outer?.table(name);
   }
 
+  isCommonTable(name: string): boolean {
+    return this.outer !== undefined && (this.tables.has(name) || this.outer.isCommonTable(name));
+  }
+
   source(alias: string): Columns | undefined {
     return this.sources.has(alias) ? this.sources.get(alias) : this.outer?.source(alias);
   }

@@ -99,6 +99,8 @@ export interface Comparison {
   readonly operands: readonly Nodes[];
   /** Whether NOT precedes the operator. */
   readonly isNegated?: boolean;
+  /** The whole comparison, unless it has a third operand. */
+  readonly nodes?: Nodes;
 }
 
 /** @param nodes one clause. Comparisons within its parentheses need another call. */
@@ -116,7 +118,8 @@ export function* comparisonsIn(nodes: Nodes): Generator<Comparison> {
     const right = operandAt(nodes, next, 1);
     const others = operator === 'IN' && isList(right) ? itemsOf(right[0]) : [right];
     if (operator === 'BETWEEN') others.push(operandAt(nodes, next + right.length + 1, 1));
-    yield { operator, operands: [left, ...others], isNegated };
+    const whole = nodes.slice(at - left.length - Number(isNegated), next + right.length);
+    yield { operator, operands: [left, ...others], isNegated, nodes: whole };
   }
 }
 

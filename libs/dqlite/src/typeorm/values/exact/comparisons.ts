@@ -1,27 +1,38 @@
 /** Converts the values that a statement compares with a column. */
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { unquoteString } from '../../../sql/sql-tokens.js';
 import { itemsOf, type Nodes } from '../../../sql/sql-tree.js';
 import { InvalidValue } from '../parameters.js';
 import { resolve } from '../expression-types.js';
 import type { Scope } from '../scope.js';
-import type { StatementEditor } from '../statement-editor.js';
 import { familyOf } from '../value-type.js';
+import type { Derivation, StatementEditor } from '../statement-editor.js';
 import { branchesOf, type Comparison, isList } from '../syntax.js';
 import { type ExactType, isExact } from './exact-type.js';
 import { probedBounds } from './range-probes.js';
 
 /** The conversion that a statement needs of a value. */
-type Use = 'encode' | 'operand' | 'lowest' | 'highest' | 'forms' | 'anyForm';
+type Use =
+  | 'insert'
+  | 'encode'
+  | 'wholeDay'
+  | 'operand'
+  | 'lowest'
+  | 'highest'
+  | 'forms'
+  | 'anyForm';
 
 type Conversion = (value: unknown) => unknown;
 
 const RANGE = /^(?:[<>]=?|BETWEEN)$/;
 
 export class Comparisons {
+  private readonly lookups = new Map<ColumnMetadata, number>();
+
   constructor(private readonly editor: StatementEditor) {}
 
   convert(comparison: Comparison, scope: Scope): void {
-    const { operator, operands, isNegated } = comparison;
+    const { operator, operands, isNegated, nodes = [] } = comparison;
     const items = itemsOf(operands[0]?.[0]);
     const isRow = items.length > 1 && operands.every(isList);
     // The operands that are compared with each other, for each position of a row.
@@ -31,7 +42,13 @@ export class Comparisons {
     let ranges: string[] | undefined;
     for (const [position, values] of positions.entries()) {
       const type = this.typeOf(values, operator, scope);
-      if (!type || (!isRow && this.convertDirectly(operator, values, type))) continue;
+      if (!type) continue;
+      const days = !isRow && this.wholeDaysSql(operator, values, type);
+      if (!isRow && this.convertDirectly(operator, values, type)) {
+        const join = isNegated || /!=|<>/.test(operator) ? 'AND NOT' : 'OR';
+        if (days) this.editor.wrap(nodes, ' (', ` ${join} (${days})) `);
+        continue;
+      }
       if (type.normalizedSql && !isNegated && RANGE.test(operator))
         ranges ??= this.indexRanges(operator, positions.slice(0, position), values, type, scope);
       this.normalize(values, type);
@@ -70,6 +87,23 @@ export class Comparisons {
     // SQL uses other text as a placeholder.
     const operand = type.operand(unquoteString(text), false);
     return familyOf(type) === 'number' || !(operand instanceof InvalidValue);
+  }
+
+  /** SQL that tests whether the column of an equality is on one of the days that its values name. It can use an index. */
+  private wholeDaysSql(
+    operator: string,
+    values: readonly Nodes[],
+    type: ExactType,
+  ): string | false {
+    if (!type.wholeDay || !/^(?:==?|!=|<>|IN)$/.test(operator)) return false;
+    const { editor } = this;
+    const [column = [], ...items] =
+      operator !== 'IN' && this.isConstant(values[0] ?? [], type) ? values.toReversed() : values;
+    const sql = `(${editor.editedTextOf(column)})`;
+    const known = editor.parameters.size;
+    for (const it of items) this.convertValue(it, type, 'wholeDay');
+    const [days, first, last] = daysOf([...editor.parameters.values()].slice(known));
+    return `${sql} BETWEEN ${editor.bind(first)} AND ${editor.bind(last)} || '~' AND substr(${sql}, 1, 10) IN (${editor.bind(days, '...')})`;
   }
 
   /** @returns false if the comparison needs the normalized form of the column */
@@ -152,7 +186,9 @@ export class Comparisons {
       const part = (name: 'tight' | 'edge'): string => sqlOf(tightening(type, isUpper, name));
       const bounds = type.tighten && { isUpper, wide, tight: part('tight'), edge: part('edge') };
       const pairs = before.map((it) => [it[columnAt] ?? [], it[boundIndex] ?? []]);
-      const limits = bounds ? probedBounds(bounds, column, pairs, scope, editor) : [wide];
+      const limits = bounds
+        ? probedBounds(bounds, column, pairs, scope, editor, this.lookups)
+        : [wide];
       const left = row(columnAt, editor.editedTextOf(column));
       return limits.map((it) => `${left} ${isUpper ? '<=' : '>='} ${row(boundIndex, it)}`);
     });
@@ -163,6 +199,17 @@ export class Comparisons {
 function boundAt(operator: string, at: number): Use {
   if (operator === 'BETWEEN') return at === 1 ? 'lowest' : 'highest';
   return (operator === '<' || operator === '>=') === at > 0 ? 'lowest' : 'highest';
+}
+
+function daysOf(
+  items: readonly Derivation[],
+): [all: Derivation, first: Derivation, last: Derivation] {
+  const all = (parameters: object): string[] =>
+    items
+      .flatMap((derive) => derive(parameters))
+      .filter((it) => typeof it === 'string')
+      .toSorted();
+  return [all, (it) => all(it)[0] ?? null, (it) => all(it).at(-1) ?? null];
 }
 
 /** A `Date` never has a transformer's form. */
@@ -180,6 +227,8 @@ function conversionOf(type: ExactType, use: Use | Conversion, isLiteral: boolean
     const invalid = isLiteral && type.checkLiteral?.(String(value));
     if (invalid) return invalid;
     if (typeof use === 'function') return use(value);
+    if (use === 'insert')
+      return (isLiteral && type.preserveLiteral?.(String(value))) || type.encode(value);
     if (use !== 'anyForm') return type[use]?.(value, false);
     // Keep a string that already is one of the forms, because it may come from the column.
     const isForm = typeof value === 'string' && !value.includes('T');

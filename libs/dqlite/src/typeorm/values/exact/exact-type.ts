@@ -20,12 +20,16 @@ export interface ExactType extends ValueType {
   isOpaqueSql?(value: string): string;
   /** The forms of an operand that an equality looks up. The method is missing if there is only one. */
   forms?(value: unknown): unknown[];
+  /** The method exists if a day has too many forms to list. It returns the day if the operand means all of it. */
+  wholeDay?(value: unknown): unknown;
   /** SQL that converts any stored form to the one that `operand()` returns. */
   normalizedSql?(stored: string): string;
   /** SQL for `previous + step` or `previous - step`, whose result as a float is `computed`. `amount` is the unconverted step. */
   readonly sumSql?: string;
   /** Rejects a string in the application's SQL that a parameter could have as its value. */
   checkLiteral?(text: string): InvalidValue | undefined;
+  /** Keeps or rejects a string in an INSERT, if `encode()` would drop a part of it. */
+  preserveLiteral?(text: string): string | InvalidValue | undefined;
   /** Rejects an operand of a find option that a fragment accepts. */
   checkOption?(value: unknown): InvalidValue | undefined;
 }

@@ -10,6 +10,9 @@ import { branchesOf, comparisonsIn } from '../syntax.js';
 import { Comparisons } from './comparisons.js';
 import { type ExactType, isExact } from './exact-type.js';
 
+/** A literal that can be in another zone than UTC. Conditions would not find it. */
+const ZONED_TIME = /^'\d{4}-\d\d-\d\d(?:T| .*[Z+-])[^']*'$/;
+
 export class ExactWalker extends StatementWalker {
   private readonly comparisons = new Comparisons(this.editor);
 
@@ -26,9 +29,14 @@ export class ExactWalker extends StatementWalker {
   ): void {
     const type = column?.type;
     if (!isExact(type) || column?.origin?.isVersion) return;
+    const use = previous === 'NULL' ? 'insert' : 'encode';
     // TypeORM repeats a default in each inserted row, and the database would store it unchecked too.
-    if (previous === 'NULL' && this.editor.textOf(value) === column?.defaultSql?.()) return;
-    const computed = branchesOf(value).filter((it) => !this.convertStored(it, type));
+    if (use === 'insert' && this.editor.textOf(value) === column?.defaultSql?.()) {
+      if (ZONED_TIME.test(column.defaultSql() ?? ''))
+        this.editor.convert(value, type.encode.bind(type));
+      return;
+    }
+    const computed = branchesOf(value).filter((it) => !this.convertStored(it, type, use));
     if (computed.length === 0 || type.encodeSql === undefined) return;
     const terms = split(value, /^[+-]$/);
     // Check the constants of a sum. Binding them would change another expression, such as `size / -2.0`.
@@ -56,14 +64,14 @@ export class ExactWalker extends StatementWalker {
   protected visitInsertedQuery(columns: Columns, query: Nodes, scope: Scope): void {
     this.visit(query, scope);
     for (const [column, value] of selectedValues(columns, query))
-      if (isExact(column?.type)) this.convertStored(value, column.type);
+      if (isExact(column?.type)) this.convertStored(value, column.type, 'insert');
   }
 
   /** @returns false unless the value is a constant */
   private convertStored(
     value: Nodes,
     type: ExactType,
-    use: 'encode' | 'operand' = 'encode',
+    use: 'insert' | 'encode' | 'operand',
   ): boolean {
     const text = this.editor.textOf(value);
     if (CONVERTED.test(text) || this.comparisons.convertValue(value, type, use)) return true;
@@ -71,7 +79,8 @@ export class ExactWalker extends StatementWalker {
     const isNumber = number.length === 1 && number[0]?.kind === 'number' && !/[x_]/i.test(text);
     if (!isNumber || familyOf(type) !== 'number')
       return value[0]?.kind === 'string' && value.length === 1;
-    this.editor.replace(value, this.editor.bind(constant(type[use](text, false), text)));
+    const checked = use === 'operand' ? type.operand(text, false) : type.encode(text);
+    this.editor.replace(value, this.editor.bind(constant(checked, text)));
     return true;
   }
 }

@@ -46,6 +46,11 @@ function exactOperator(
     const normalized = `(SELECT ${column.normalizedSql?.('computed')} FROM (SELECT ${path} AS computed))`;
     return Raw(() => `${normalized} ${sign} ${bounds.join(' AND ')}`);
   }
+  if (!sign && given.some((it) => column.wholeDay?.(it))) {
+    // `ExactWalker` converts a list parameter like that of a fragment.
+    const list = bind(given).replace(':', ':...');
+    return Raw(() => `${path} ${type === 'not' ? 'NOT ' : ''}IN (${list})`);
+  }
   const operands = given.flatMap((it, at) => {
     if (it === null || it === undefined) return [it];
     const invalid = column.checkOption?.(it);

@@ -15,6 +15,9 @@ import type { Scope } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
 import { type Condition, conditionsBeside } from './row-conditions.js';
 
+/** The number of bounds on one column of a statement that look for an undeclared index. Each lookup is slow to prepare. */
+const MAX_LOOKUPS = 64;
+
 /** The SQL for the values of `ExactType.tighten()`, and for the bound that includes every form. */
 export interface Bounds {
   readonly isUpper: boolean;
@@ -25,6 +28,7 @@ export interface Bounds {
 
 /**
  * @param equalities the pairs that are equal in every row for which the bound matters
+ * @param lookups counts the statement's lookups of an index
  * @returns SQL for one or two bounds, all of which hold
  */
 export function probedBounds(
@@ -33,9 +37,11 @@ export function probedBounds(
   equalities: readonly (readonly Nodes[])[],
   scope: Scope,
   editor: StatementEditor,
+  lookups: Map<ColumnMetadata, number>,
 ): string[] {
   const { origin } = resolve(column, scope);
-  if (origin === undefined) return [bounds.wide];
+  if (!origin || scope.isCommonTable(foldName(origin.entityMetadata.tableName)))
+    return [bounds.wide];
   const { alias, conditions } = conditionsBeside(column, equalities, scope, editor);
   const probe = (known: readonly Condition[]): string =>
     probedBound(
@@ -47,6 +53,11 @@ export function probedBounds(
   const constant = conditions.filter(({ joined }) => joined === undefined);
   // SQLite finds such rows by their key.
   if (fixesKey(origin, constant)) return [bounds.wide];
+  if (!declaredPrefix(origin, conditions)) {
+    const count = lookups.get(origin) ?? 0;
+    if (count === MAX_LOOKUPS) return [bounds.wide];
+    lookups.set(origin, count + 1);
+  }
   const needsNoJoin = fixesKey(origin, conditions) || declaredPrefix(origin, constant);
   if (needsNoJoin || constant.length === conditions.length) return [probe(constant)];
   // A probe that depends on the join runs for each row, so prefer an index that needs no join.

@@ -2,7 +2,7 @@
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { quoteAlways } from '../../../sql/sql-names.js';
 import { toDate } from '../column-types.js';
-import { DateUtils } from '../../compat/utilities.js';
+import { ApplyValueTransformers, DateUtils } from '../../compat/utilities.js';
 import { formatUtc, InvalidValue, KeyValue } from '../parameters.js';
 import { mappedType } from '../mapped-types.js';
 import { dateType, isUtc, timestampType } from '../times.js';
@@ -33,8 +33,9 @@ export function exactTimestamp(declaration: Declaration, column?: ColumnMetadata
   const parser = timestampType({ ...declaration, database: 'postgres', type: 'timestamptz' });
   // A type of PostgreSQL or MySQL, such as `timestamp`.
   const isMapped = mappedType(column?.type) !== undefined;
+  const hasTransformer = transformerOf(column) !== undefined;
   // Only a transformer knows the unit of its numbers.
-  const isOpaque = (value: unknown): boolean => hasTransformer(column) && isNumber(value);
+  const isOpaque = (value: unknown): boolean => hasTransformer && isNumber(value);
   const needsZone = needs(
     declaration,
     'a Date, or text with a zone such as 2026-01-31T12:00:00+01:00, because this text could be local time or UTC',
@@ -79,7 +80,9 @@ export function exactTimestamp(declaration: Declaration, column?: ColumnMetadata
     if (isNumber(value)) return value;
     if (typeof value === 'string' && UNIX_TIME.test(value)) return Number(value);
     const day = dayOfOtherZone(value, time);
-    return day && day <= time ? day : time.slice(0, 23).replace(/(?<=.{9})[ :.0]+$/, '');
+    return day && day <= time
+      ? day
+      : time.slice(0, 23).replace(/(?<=.{9})[ :.0]+$|-01 [:.0]+$/, '');
   };
   const highest = (value: unknown): unknown => {
     const time = operand(value);
@@ -92,7 +95,8 @@ export function exactTimestamp(declaration: Declaration, column?: ColumnMetadata
     encode(value) {
       const date = isOpaque(value) ? value : instantOf(value);
       if (!(date instanceof Date)) return date;
-      return invalidYear(date.getUTCFullYear(), declaration) ?? formatUtc(date);
+      const stored = invalidYear(date.getUTCFullYear(), declaration) ?? formatUtc(date);
+      return isNumber(value) ? asKey(stored, value, column) : stored;
     },
     operand,
   });
@@ -117,13 +121,18 @@ export function exactTimestamp(declaration: Declaration, column?: ColumnMetadata
       // SQL may have stored the same value.
       const isStorable =
         isNumber(value) ||
+        PERIOD.test(String(value)) ||
         (typeof value === 'string' && Number(toDate(value)) === Number(instantOf(value)));
       return isStorable && !forms.includes(value) ? [...forms, value] : forms;
     },
     normalizedSql: normalizedTimeSql,
-    ...(hasTransformer(column) && { isOpaqueSql: (value) => `${value} < ''` }),
+    ...(hasTransformer && { isOpaqueSql: (value) => `${value} < ''` }),
     // SQLite's functions read such text as UTC.
     checkLiteral: (text) => (/T[\d:.]+$/.test(text) && !isUtc() ? needsZone : undefined),
+    preserveLiteral: (text) =>
+      / [\d:]+\.\d{3}0*[1-9]/.test(text) || (hasTransformer && UNIX_TIME.test(text))
+        ? text
+        : undefined,
     // PostgreSQL and MySQL read the operand as they read the value of an entity.
     ...(isMapped && { checkOption: checkZone }),
   };
@@ -133,8 +142,8 @@ function isNumber(value: unknown): value is number | bigint {
   return typeof value === 'number' || typeof value === 'bigint';
 }
 
-function hasTransformer(column: ColumnMetadata | undefined): boolean {
-  return (column?.transformer ?? column?.referencedColumn?.transformer) !== undefined;
+function transformerOf(column: ColumnMetadata | undefined): ColumnMetadata['transformer'] {
+  return column && (column.transformer ?? transformerOf(column.referencedColumn));
 }
 
 /** Reads a stored time as `toDate()` does. Any digits beyond the milliseconds are followed by a Z. */
@@ -143,6 +152,7 @@ function normalizedTimeSql(time: string): string {
   const seconds = `${time} / CASE WHEN abs(${time}) < 1e11 THEN 1.0 ELSE 1000.0 END`;
   return (
     `CASE WHEN ${time} GLOB '?????????? ????????.??[0-9]' THEN ${time} ` +
+    `WHEN ${time} GLOB '????-??' THEN ${time} || '-01 00:00:00.000' ` +
     `WHEN ${time} = CAST(${time} AS numeric) THEN strftime('%Y-%m-%d %H:%M:%f', ${seconds}, 'unixepoch') ` +
     `ELSE coalesce(datetime(${time}) || ${fraction}, ${time}) END`
   );
@@ -184,15 +194,13 @@ export function exactDate(
       invalidYear(yearOf(value), declaration) ?? DateUtils.mixedDateToDateString(value, { utc })
     );
   };
-  const isOpaque = hasTransformer(column);
+  const isOpaque = transformerOf(column) !== undefined;
   const encode = (value: unknown): unknown => {
     if (isNumber(value) && !isOpaque) return needs(declaration, 'a Date or a string', 'time');
     const day = dayOf(value);
     if (typeof value !== 'string' || day === value) return day;
-    const [stored, former] = isOpaque ? [value, day] : [day, value];
-    const lookup = column && keyLookupSql(column);
-    const isKey = lookup && typeof stored === 'string' && typeof former === 'string';
-    return isKey ? new KeyValue(lookup, former, stored) : stored;
+    if (!isOpaque) return asKey(day, value, column);
+    return typeof day === 'string' ? asKey(value, day, column) : value;
   };
   const operand = (value: unknown): unknown => {
     const day = (value instanceof Date && beyondYears(yearOf(value))) || dayOf(value);
@@ -215,22 +223,41 @@ export function exactDate(
     normalizedSql: (day) =>
       `CASE WHEN ${day} GLOB '????-??-???*' THEN substr(${day}, 1, 10) ELSE ${day} END`,
   };
-  return isOpaque ? withOpaqueText(type) : type;
+  if (column && isOpaque) return withOpaqueText(type, column);
+  const needsDay = needs(declaration, "a day without a time; write date('…')", 'time');
+  return {
+    ...type,
+    preserveLiteral: (text) => (/^[\d-]+ [\d:.]*[1-9]/.test(text) ? needsDay : undefined),
+  };
 }
 
 /** Compares a transformer's text as it is. A row that holds only a day is still compared with the day that the text names. */
-function withOpaqueText(days: ExactType): ExactType {
+function withOpaqueText(days: ExactType, column: ColumnMetadata): ExactType {
+  // TypeORM applies no transformer to a join column. Text that is not a day has been read from that column.
+  const keyOf = (value: unknown): unknown =>
+    column.transformer || isText(value) ? value : transformed(value, column, 'transformTo');
+  const wholeDay = (value: unknown): unknown => {
+    const given = typeof value === 'string' ? value : keyOf(value);
+    return given instanceof Date || DAY.test(String(given))
+      ? days.operand(given, false)
+      : undefined;
+  };
+  const sample = transformed('2026-01-31T12:00:00.000Z', column, 'transformFrom');
   const operand = (value: unknown): unknown => {
     const day = days.operand(value, false);
     return day instanceof InvalidValue && typeof value === 'string' ? value : day;
   };
-  const isText = (value: unknown): value is string => typeof value === 'string' && !DAY.test(value);
   const sorted = (text: string): string[] => [text, String(operand(text))].toSorted();
   const lowest = (value: unknown): unknown => (isText(value) ? sorted(value)[0] : operand(value));
   const highest = (value: unknown): unknown =>
     isText(value) ? sorted(value)[1] : days.highest(value);
   return {
     ...days,
+    encode: (value) => days.encode(keyOf(value)),
+    forms: (value) => days.forms?.(keyOf(value)) ?? [],
+    // An index finds a list of days faster than their range, so keep the list for a transformer that stores only days.
+    ...(!column.isVirtualProperty &&
+      isText(transformed(sample, column, 'transformTo')) && { wholeDay }),
     operand,
     lowest,
     highest,
@@ -242,17 +269,36 @@ function withOpaqueText(days: ExactType): ExactType {
   };
 }
 
-/** A query for the stored key that equals its parameter, if the column is part of a key or refers to one. */
-function keyLookupSql(column: ColumnMetadata): string | undefined {
+function isText(value: unknown): value is string {
+  return typeof value === 'string' && !DAY.test(value);
+}
+
+/** @returns the value itself if the transformer of the column, or of the key that it refers to, does not accept it */
+function transformed(
+  value: unknown,
+  column: ColumnMetadata,
+  direction: 'transformTo' | 'transformFrom',
+): unknown {
+  try {
+    return ApplyValueTransformers[direction](transformerOf(column) ?? [], value);
+  } catch {
+    return value;
+  }
+}
+
+/** If the column is part of a key or refers to one, the value keeps its former form where a row has that form. */
+function asKey(stored: unknown, former: KeyValue['text'], column?: ColumnMetadata): unknown {
+  if (column === undefined || typeof stored !== 'string') return stored;
   const { foreignKeys, uniques, indices } = column.entityMetadata;
   const reference = foreignKeys.find(({ columns }) => columns.includes(column));
   const referenced = reference?.referencedColumns[reference.columns.indexOf(column)];
   const keys = [...uniques, ...indices.filter(({ isUnique }) => isUnique)];
   if (!referenced && !column.isPrimary && !keys.some(({ columns }) => columns.includes(column)))
-    return undefined;
+    return stored;
   const { databaseName, entityMetadata } = referenced ?? column;
   const name = quoteAlways(databaseName);
-  return `SELECT ${name} FROM ${quoteAlways(entityMetadata.tableName)} WHERE ${name} = ?`;
+  const lookup = `SELECT ${name} FROM ${quoteAlways(entityMetadata.tableName)} WHERE ${name} = ?`;
+  return new KeyValue(lookup, former, stored);
 }
 
 export function exactTime(declaration: Declaration): ExactType {
