@@ -1,8 +1,9 @@
 /** Contract: an unknown name in double quotes is an error. `node:sqlite` is the reference, because it has that rule too. */
 import { DatabaseSync } from 'node:sqlite';
-import type { QueryRunner } from 'typeorm';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { type QueryRunner, TableColumn } from 'typeorm';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startCluster } from '../../src/client/node.fixture.js';
+import * as statementSplitter from '../../src/sql/split-statements.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
@@ -272,6 +273,87 @@ describe.each(ENGINES)('a name in double quotes on $name', (engine) => {
       await runAll([...(LOSSES['a new table'] ?? []), 'ALTER TABLE accounts ADD state']);
       await db.query("INSERT INTO accounts (id, state) VALUES (1, 'open'), (2, 'locked')");
       expect(await db.query('SELECT * FROM indirect')).toEqual([{ id: 1 }]);
+    });
+
+    it.each<[string, (runner: QueryRunner) => Promise<unknown>]>([
+      ['ADD COLUMN', (runner) => runner.query('ALTER TABLE accounts ADD closed text')],
+      [
+        'addColumn()',
+        (runner) =>
+          runner.addColumn(
+            'accounts',
+            new TableColumn({ name: 'closed', type: 'text', isNullable: true }),
+          ),
+      ],
+    ])('is a column again after %s, if an earlier release has lost it', async (_, add) => {
+      await storeAsWritten(
+        'CREATE VIEW trash AS SELECT "id" FROM accounts WHERE "closed" IS NOT NULL',
+      );
+      const before = await db.query(OBJECTS);
+      await using runner = db.createQueryRunner();
+
+      await runner.startTransaction();
+      await runner.query('PRAGMA legacy_alter_table = ON');
+      await add(runner);
+      await runner.commitTransaction();
+
+      expect(await runner.query('SELECT * FROM trash')).toEqual([]);
+      expect(await runner.query(OBJECTS)).toEqual(before);
+    });
+
+    it.each([
+      [['ALTER TABLE accounts ADD other']],
+      [['CREATE TEMP TABLE accounts (id)', 'DROP TABLE temp.accounts']],
+      [
+        [
+          'DROP TABLE accounts',
+          'DROP TABLE orders',
+          ...DEPENDENTS.slice(0, 2),
+          ...SETUP.slice(0, 1),
+        ],
+      ],
+      [['DROP TABLE accounts', 'CREATE TABLE accounts (id)', 'ALTER TABLE accounts ADD state']],
+    ])('keeps its text and its result columns after %j', async (statements) => {
+      await storeAsWritten(
+        'CREATE VIEW named AS SELECT "open", max("state") FROM accounts',
+        'CREATE VIEW joined AS SELECT "open" FROM accounts, orders',
+        'CREATE TRIGGER h AFTER DELETE ON history BEGIN UPDATE accounts SET "state" = "open"; DELETE FROM later WHERE a = "open"; END',
+      );
+      const before = await db.query(OBJECTS);
+
+      await runAll([...statements, 'CREATE TABLE later (a)', 'DELETE FROM history'], true);
+
+      expect(await db.query(OBJECTS)).toEqual(before);
+      const [row] = await db.query('SELECT * FROM named');
+      expect(Object.keys(row)).toEqual(['"open"', 'max("state")']);
+    });
+
+    it.each([
+      ['is also a string', `SELECT "state" UNION SELECT id FROM accounts WHERE "state" <> ''`],
+      ['is next to a missing table', `SELECT 1 FROM accounts, later WHERE "state" <> ''`],
+      ['is next to another lost column', `SELECT accounts.id FROM accounts WHERE "state" <> ''`],
+    ])('fails after the loss of a column whose name %s', async (_, query) => {
+      await storeAsWritten(`CREATE VIEW v AS ${query}`);
+
+      await runAll([
+        'DROP TABLE accounts',
+        'CREATE TABLE accounts (a)',
+        'ALTER TABLE accounts ADD id',
+        'CREATE TABLE later (b)',
+      ]);
+
+      await expect(db.query('SELECT * FROM v')).rejects.toThrow(MISSING);
+    });
+
+    it('is not tokenized for a statement on an unrelated table', async () => {
+      const tokenized = vi.spyOn(statementSplitter, 'splitStatements');
+      onTestFinished(() => tokenized.mockRestore());
+
+      await runAll(['CREATE TABLE count_of (a)', 'DROP TABLE count_of', 'CREATE TABLE acc (a)']);
+
+      const texts = tokenized.mock.calls.map(([sql]) => sql);
+      expect(texts).toContain('DROP TABLE count_of');
+      expect(texts.filter((sql) => DEPENDENTS.includes(sql))).toEqual([]);
     });
 
     it('stays a string if it was one, and stays a name if it was one', async () => {

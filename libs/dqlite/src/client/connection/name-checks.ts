@@ -6,8 +6,8 @@ import { type DqliteError, isDqliteError } from '../../errors/index.js';
 import { definitionProbes } from '../../sql/definition-probes.js';
 import { ambiguousNames, missingColumn, withStrictNames } from '../../sql/quoted-names.js';
 import { splitStatements, type StatementText } from '../../sql/split-statements.js';
-import { foldName } from '../../sql/sql-names.js';
-import { isWord, spelledName } from '../../sql/sql-tokens.js';
+import { foldName, quoteAlways, quoteWithBackticks } from '../../sql/sql-names.js';
+import { isWord, spelledName, type Token } from '../../sql/sql-tokens.js';
 import { statementHead } from '../../sql/statement-head.js';
 import type { Statement } from '../../sql/statement.js';
 import { type CheckedConnection, reloadSchema } from './checked-connection.js';
@@ -17,24 +17,21 @@ const OBJECTS = `SELECT name, type IN ('view', 'trigger') AND instr(sql, '"') FR
 const DEFINITIONS = `SELECT rowid, type, name, sql FROM sqlite_master WHERE type IN ('view', 'trigger')`;
 const SAVEPOINT = 'microcluster_drop_column';
 
-/** Before it renames a column, SQLite puts the strings of all definitions in single quotes. */
-const REQUOTE_STRINGS = [
-  'CREATE TABLE microcluster_requote (a)',
-  'ALTER TABLE microcluster_requote RENAME a TO b',
-  'DROP TABLE microcluster_requote',
-];
+/** Precedes a name whose double quotes are backticks until its definition compiles again. */
+const MARK = '/*"*/';
 
 interface Probe {
   readonly sql: string;
   readonly names: readonly string[];
 }
 
-/** A stored view or trigger in which SQLite reads a name in double quotes as a string. */
+/** A stored view or trigger. */
 interface Dependent {
   readonly rowid: number;
   readonly subject: string;
-  readonly text: StatementText;
-  readonly unknownName: DqliteError;
+  readonly sql: string;
+  /** The names that are marked or in double quotes. Their indexes remain valid when SQLite renames a column. */
+  readonly names: readonly { index: number; token: Token; isMarked: boolean }[];
 }
 
 /** @returns the statement with its checks, which need a transaction, or undefined if it needs none */
@@ -47,7 +44,9 @@ export function withNameChecks<T>(
   if (text === undefined) return undefined;
   const { action = '', target } = statementHead(text);
   const probes = probesOf(text);
-  const changesColumns = /TABLE|VIEW/.test(action);
+  // A temporary object would hide the stored one from the probes.
+  const isTemporary = action.includes('TEMP') || foldName(target?.schema ?? '') === 'temp';
+  const changesColumns = /TABLE|VIEW/.test(action) && !isTemporary;
   if (probes.length === 0 && !changesColumns) return undefined;
   return async () => {
     const objects = await connection.run(OBJECTS);
@@ -66,8 +65,8 @@ export function withNameChecks<T>(
 }
 
 /**
- * Runs a statement that can change which columns a table or a view has. Its dependents first get their strings in single
- * quotes, so a name that is unknown afterwards was a column. Such a dependent gets backticks, and fails when it is used.
+ * Runs a statement that can change which columns a table or a view has. If it breaks a dependent, the names that were
+ * columns are stored in backticks, so they cannot become strings. The statement that repairs the dependent restores them.
  * The stored text has all the state, so the steps of a rebuild may run in separate transactions and on different members.
  */
 async function protectDependents<T>(
@@ -75,83 +74,155 @@ async function protectDependents<T>(
   connection: CheckedConnection,
   execute: () => Promise<T>,
 ): Promise<T> {
-  if ((await withUnknownNames(text, connection)).length > 0)
-    await runWritable(REQUOTE_STRINGS, connection);
-  if (dropsColumn(text)) return dropColumn(text, connection, execute);
+  const { verb, target } = statementHead(text);
+  const table = target?.name ?? '';
+  const change = text.tokens[text.tokens.findIndex((token) => token === target?.token) + 1];
+  const columnsBefore = new Map<number, Set<number>>();
+  if (verb !== 'CREATE' && !isWord(change, 'ADD')) {
+    for (const dependent of await dependentsOf([table], connection))
+      columnsBefore.set(dependent.rowid, await columnsOf(dependent, table, connection));
+  }
+  // SQLite refuses to drop a column that a view or a trigger uses, unless they name it in double quotes.
+  const dropsColumn = isWord(change, 'DROP');
+  if (dropsColumn) await connection.run(`SAVEPOINT ${SAVEPOINT}`);
   const result = await execute();
-  const updates = (await withUnknownNames(text, connection)).map(({ rowid, text: stored }) => {
-    const sql = withStrictNames(stored).replaceAll("'", "''");
-    return `UPDATE sqlite_master SET sql = '${sql}' WHERE rowid = ${rowid}`;
-  });
-  if (updates.length === 0) return result;
-  await runWritable(updates, connection);
-  await reloadSchema(connection);
+  // RENAME TO ends with the table's new name.
+  const newName = isWord(text.tokens.at(-3), 'RENAME') ? namesIn(text).slice(-1) : [];
+  const updates: string[] = [];
+  for (const dependent of await dependentsOf([table, ...newName], connection)) {
+    const columns = columnsBefore.get(dependent.rowid) ?? indexesOf(dependent, (it) => it.isMarked);
+    if (columns.size === 0) continue;
+    const { unknownName, isCompiled } = await compileWith(dependent, columns, connection);
+    if (dropsColumn && unknownName) {
+      await connection.run(`ROLLBACK TO ${SAVEPOINT}`);
+      unknownName.message = `The ${dependent.subject} would fail with "${unknownName.serverMessage}". Drop or replace it first`;
+      throw unknownName;
+    }
+    const sql = respelled(dependent, (name, index) =>
+      !isCompiled && columns.has(index) ? MARK + quoteWithBackticks(name) : quoteAlways(name),
+    );
+    if (sql !== dependent.sql)
+      updates.push(
+        `UPDATE sqlite_master SET sql = ${literal(sql)} WHERE rowid = ${dependent.rowid}`,
+      );
+  }
+  if (updates.length > 0) await editSchema(updates, connection);
+  if (dropsColumn) await connection.run(`RELEASE ${SAVEPOINT}`);
   return result;
 }
 
-function dropsColumn({ tokens }: StatementText): boolean {
-  const [drop, column] = [tokens.at(-3), tokens.at(-2)];
-  return isWord(tokens[0], 'ALTER') && isWord(isWord(column, 'COLUMN') ? drop : column, 'DROP');
-}
-
-/** SQLite refuses to drop a column that a view or a trigger uses, unless they name it in double quotes. */
-async function dropColumn<T>(
-  text: StatementText,
-  connection: CheckedConnection,
-  execute: () => Promise<T>,
-): Promise<T> {
-  await connection.run(`SAVEPOINT ${SAVEPOINT}`);
-  const result = await execute();
-  const [dependent] = await withUnknownNames(text, connection);
-  await connection.run(`${dependent ? 'ROLLBACK TO' : 'RELEASE'} ${SAVEPOINT}`);
-  if (dependent === undefined) return result;
-  const { subject, unknownName } = dependent;
-  unknownName.message = `The ${subject} would fail with "${unknownName.serverMessage}". Drop or replace it first`;
-  throw unknownName;
-}
-
-/** Checks the views and triggers that name the statement's table or view, directly or through other views. */
-async function withUnknownNames(
-  statement: StatementText,
-  connection: CheckedConnection,
-): Promise<Dependent[]> {
-  const stored = (await connection.run(DEFINITIONS)).flatMap(([rowid, type, name, sql]) =>
-    splitStatements(String(sql)).map((text) => ({ rowid, type, name, text, names: namesIn(text) })),
-  );
-  const changed = new Set([foldName(statementHead(statement).target?.name ?? '')]);
-  // RENAME TO ends with the table's new name.
-  if (isWord(statement.tokens.at(-3), 'RENAME')) changed.add(namesIn(statement).at(-1) ?? '');
-  const dependents = new Set<(typeof stored)[number]>();
-  for (const name of changed) {
-    for (const object of stored.filter(({ names }) => names.includes(name))) {
-      dependents.add(object);
-      if (object.type === 'view') changed.add(foldName(String(object.name)));
+/** The views and triggers that name one of the tables, directly or through other views. */
+async function dependentsOf(tables: string[], connection: CheckedConnection): Promise<Dependent[]> {
+  const unvisited = new Set(await connection.run(DEFINITIONS));
+  const changed = new Set(tables.map(foldName));
+  const dependents: Dependent[] = [];
+  for (const table of changed) {
+    // Tokenizing is slow, so first search for a word of the name, which is the same in all kinds of quotes.
+    const word = new RegExp(`\\b${/\w+/.exec(table)?.[0] ?? ''}\\b`, 'i');
+    for (const row of unvisited) {
+      const [rowid, type = '', name = '', sql = ''] = row.map(String);
+      const [text] = word.test(sql) ? splitStatements(sql) : [];
+      if (text === undefined || !namesIn(text).includes(table)) continue;
+      unvisited.delete(row);
+      if (type === 'view') changed.add(foldName(name));
+      const ambiguous = new Set(ambiguousNames(text));
+      const names = text.tokens
+        .map((token, index) => ({
+          index,
+          token,
+          isMarked: sql.endsWith(`${MARK}\``, token.start + 1),
+        }))
+        .filter(({ token, isMarked }) => isMarked || ambiguous.has(token));
+      dependents.push({ rowid: Number(rowid), subject: `${type} ${name}`, sql, names });
     }
   }
-  const found: Dependent[] = [];
-  for (const { rowid, type, name, text } of dependents) {
-    const { unknownName } = await compile(probesOf(text), connection);
-    const subject = `${String(type)} ${String(name)}`;
-    if (unknownName) found.push({ rowid: Number(rowid), subject, text, unknownName });
+  return dependents;
+}
+
+/** The indexes of the names that SQLite does not read as strings. */
+async function columnsOf(
+  dependent: Dependent,
+  table: string,
+  connection: CheckedConnection,
+): Promise<Set<number>> {
+  const columns = indexesOf(dependent, () => true);
+  let works = true;
+  // SQLite reports only the first unknown name, and does not say where it is.
+  for (let size = -1; size !== columns.size;) {
+    size = columns.size;
+    const { unknownName, isCompiled } = await compileWith(dependent, columns, connection);
+    works = isCompiled;
+    for (const { index, token, isMarked } of dependent.names)
+      if (!isMarked && token.text === missingColumn(unknownName?.serverMessage))
+        columns.delete(index);
   }
-  return found;
+  for (const { index, token, isMarked } of dependent.names) {
+    if (isMarked || (works && columns.has(index))) continue;
+    // A name may be a string in only one place. If the dependent is already broken, only the table can tell.
+    const inTable = {
+      sql: `SELECT ${quoteAlways(token.text)} FROM ${quoteAlways(table)}`,
+      names: [],
+    };
+    columns.add(index);
+    const probed = works
+      ? compileWith(dependent, columns, connection)
+      : compile([inTable], connection);
+    if (!(await probed).isCompiled) columns.delete(index);
+  }
+  return columns;
+}
+
+function indexesOf(
+  { names }: Dependent,
+  test: (name: { isMarked: boolean }) => boolean,
+): Set<number> {
+  return new Set(names.filter(test).map(({ index }) => index));
+}
+
+/** Compiles a dependent with these names as columns, and the others as strings. */
+function compileWith(
+  dependent: Dependent,
+  columns: ReadonlySet<number>,
+  connection: CheckedConnection,
+): ReturnType<typeof compile> {
+  const sql = respelled(dependent, (name, index) =>
+    columns.has(index) ? quoteAlways(name) : ` ${literal(name)} `,
+  );
+  return compile(splitStatements(sql).flatMap(probesOf), connection);
+}
+
+function respelled(
+  { sql, names }: Dependent,
+  spell: (name: string, index: number) => string,
+): string {
+  return names.reduceRight(
+    (text, { index, token, isMarked }) =>
+      text.slice(0, token.start - (isMarked ? MARK.length : 0)) +
+      spell(token.text, index) +
+      text.slice(token.end),
+    sql,
+  );
+}
+
+function literal(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
 }
 
 function namesIn({ sql, tokens }: StatementText): string[] {
   return tokens.map((token) => foldName(spelledName(token, sql, tokens[0]?.start)));
 }
 
-/** The setting also makes ALTER TABLE skip the definitions that are already broken. */
-async function runWritable(
-  statements: readonly string[],
+async function editSchema(
+  updates: readonly string[],
   connection: CheckedConnection,
 ): Promise<void> {
   await connection.run('PRAGMA writable_schema = ON');
   try {
-    for (const sql of statements) await connection.run(sql);
+    for (const sql of updates) await connection.run(sql);
   } finally {
     await connection.run('PRAGMA writable_schema = OFF');
   }
+  await reloadSchema(connection);
 }
 
 function probesOf(definition: StatementText): Probe[] {
@@ -166,7 +237,7 @@ function probesOf(definition: StatementText): Probe[] {
     .filter(({ names }) => names.length > 0);
 }
 
-/** @returns SQLite's error for the first unknown name in double quotes, and whether no other error has occurred */
+/** @returns SQLite's error for the first unknown name in double quotes, and whether no error has occurred */
 async function compile(
   probes: readonly Probe[],
   connection: CheckedConnection,
@@ -178,7 +249,7 @@ async function compile(
     } catch (error) {
       if (!isDqliteError(error, 'SQL')) throw error;
       if (names.includes(missingColumn(error.serverMessage) ?? ''))
-        return { unknownName: error, isCompiled };
+        return { unknownName: error, isCompiled: false };
       isCompiled = false;
     }
   }
