@@ -27,10 +27,15 @@ import { PooledQueryRunner } from './pooled-query-runner.js';
 import { checkAllowDifferences, chooseRules, suggestPortedFrom } from './choose-rules.js';
 import type { PortedFrom } from './values/value-type.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
+import { runAsStep } from './transactions/late-writes.js';
 import { retryCalls, type RetryCallOptions } from './transactions/retry-calls.js';
 import { AmbientTransactionManager } from './transactions/ambient-transaction-manager.js';
 import { afterQueuedWrites } from './transactions/optimistic/after-queued-writes.js';
-import { withoutAmbientTransaction, ambientLevel } from './transactions/transaction-scope.js';
+import {
+  ambientLevel,
+  keepAmbientTransaction,
+  withoutAmbientTransaction,
+} from './transactions/transaction-scope.js';
 
 /** TypeORM's common options, with `engine` in place of the type and the connection settings. */
 export interface DqliteDataSourceOptions extends Omit<
@@ -174,7 +179,9 @@ export class DqliteDataSource extends SqliteDataSource {
     Object.assign(runner, { manager: this.createEntityManager(runner) });
     try {
       return await withSqlOptions(options, () =>
-        afterQueuedWrites(this.driver, runner, () => runBatch(runner, inputs)),
+        runAsStep(this.driver, () =>
+          afterQueuedWrites(this.driver, runner, () => runBatch(runner, inputs)),
+        ),
       );
     } finally {
       await runner.release();
@@ -191,9 +198,15 @@ export class DqliteDataSource extends SqliteDataSource {
     fn: (manager: EntityManager) => Promise<T>,
     options: SqlCallOptions = {},
   ): Promise<T> {
-    const create = (): QueryRunner => this.createQueryRunner('slave');
-    const isNested = ambientLevel(this.driver)?.isReadOnly === true;
-    const runner = isNested ? create() : withoutAmbientTransaction(create);
+    const ambient = ambientLevel(this.driver);
+    if (ambient?.isReadOnly) {
+      // Use no savepoint, because there is nothing to undo, and it would block the other queries of the transaction.
+      const { manager } = ambient.root.owner.runner as QueryRunner;
+      return keepAmbientTransaction(this.driver, async () =>
+        withSqlOptions(options, () => fn(manager)),
+      );
+    }
+    const runner = withoutAmbientTransaction(() => this.createQueryRunner('slave'));
     try {
       return await withSqlOptions(options, () => runner.manager.transaction(fn));
     } finally {

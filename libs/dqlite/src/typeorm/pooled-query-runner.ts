@@ -19,7 +19,7 @@ import { namedPlaceholdersError } from './compat/utilities.js';
 import type { BuiltQuery, FollowedResult } from './writes/read-back.js';
 import { consistencyOf, currentOptions } from './query-options.js';
 import { RowStream } from './row-stream.js';
-import { admitWrite } from './transactions/late-writes.js';
+import { admitWrite, runAsStep } from './transactions/late-writes.js';
 import type { TransactionLevel } from './transactions/transaction-level.js';
 import type { Definitions } from './values/value-rules.js';
 import { lockOptimisticCaller, outlivedTransaction } from './transactions/transaction-scope.js';
@@ -85,11 +85,13 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const values: unknown[] = isPlain ? copyParameters(parameters) : parameters;
     let isExecuted = false;
     try {
-      const result = await runWithEvents(this, sql, values, async () => {
-        const executed = await this.execute(sql, values, following);
-        isExecuted = true;
-        return executed;
-      });
+      const result = await runAsStep(this.driver, () =>
+        runWithEvents(this, sql, values, async () => {
+          const executed = await this.execute(sql, values, following);
+          isExecuted = true;
+          return executed;
+        }),
+      );
       convertRows([[sql, values], ...(following ?? [])], result);
       return useStructuredResult ? result : result.raw;
     } catch (error) {
@@ -296,7 +298,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
           'the transaction is read-only; use transaction(), or write after it has ended. Injected repositories and services join readTransaction() too',
       });
     }
-    admitWrite(this.currentLevel(), this.driver.engine.deadlineMs);
+    admitWrite(this.driver, this.currentLevel(), this.driver.engine.deadlineMs);
   }
 
   private async runNow<T>({ statement, send }: Call<T>): Promise<T> {

@@ -225,6 +225,31 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
       expect(await names()).toEqual(['a', 'b']);
     });
 
+    it('a nested read transaction can wait for its parent and its siblings', async () => {
+      await items.insert({ name: 'a' });
+      await reading(async () => {
+        const started = Promise.withResolvers<void>();
+        const shared = started.promise.then(names);
+        const results = await Promise.all([
+          dataSource.readTransaction(() => shared),
+          dataSource.readTransaction(async () => started.resolve()).then(names),
+        ]);
+        expect(results).toEqual([['a'], ['a']]);
+      });
+    });
+
+    it('an unawaited nested read transaction keeps the snapshot', async () => {
+      let count: Promise<number> | undefined;
+      await reading(async () => {
+        await names();
+        count = dataSource.readTransaction(async (manager) => {
+          await inRootContext(() => items.insert({ name: 'a' }));
+          return (await manager.count(Item)) + (await items.count());
+        });
+      });
+      expect(await count).toBe(0);
+    });
+
     it('every write is rejected', async () => {
       await items.insert({ name: 'a' });
       const remove = () => items.createQueryBuilder().delete();

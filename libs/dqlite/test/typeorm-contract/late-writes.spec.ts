@@ -2,6 +2,7 @@
 import { AsyncResource, createHook } from 'node:async_hooks';
 import { stat } from 'node:fs/promises';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
+import { Entity, JoinTable, ManyToMany, PrimaryGeneratedColumn } from 'typeorm';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { inRootContext } from '../../src/root-context.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -9,6 +10,16 @@ import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Item } from './entities.fixture.js';
 
 type Work = () => Promise<unknown>;
+
+@Entity()
+class Crate {
+  @PrimaryGeneratedColumn()
+  id!: number;
+
+  @ManyToMany(() => Item, { cascade: true })
+  @JoinTable()
+  items!: Item[];
+}
 
 const REJECTED = 'did not await it, and has been rolled back';
 
@@ -21,6 +32,8 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
   const insert = (name: string) => db.manager.insert(Item, { name });
   const builder = (name: string) => db.createQueryBuilder().insert().into(Item).values({ name });
   const names = async () => (await db.manager.find(Item)).map(({ name }) => name).toSorted();
+
+  const decline = () => Promise.reject(declined);
 
   async function rolledBack(work: () => unknown): Promise<void> {
     const transaction = db.transaction(async () => {
@@ -42,7 +55,7 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
   }
 
   beforeAll(async () => {
-    db = await databases.open({ entities: [Item] });
+    db = await databases.open({ entities: [Item, Crate] });
   });
 
   beforeEach(async () => {
@@ -103,6 +116,7 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
   it.each<[string, Work]>([
     ['a helper that reads first', () => names().then(() => insert('a'))],
     ['a nested transaction', () => db.transaction(() => insert('a'))],
+    ['an optimistic one', () => db.optimisticTransaction((_m, it) => it.add(builder('a')))],
     ['an awaited timer', () => new Promise((done) => setImmediate(() => done(insert('a'))))],
   ])('rejects a branch of Promise.all() that has written in %s', async (_, first) => {
     const written = Promise.withResolvers<void>();
@@ -114,10 +128,122 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
     };
     let booking: Promise<void> | undefined;
     await rolledBack(() =>
-      Promise.all([(booking = book()), written.promise.then(() => Promise.reject(declined))]),
+      Promise.all([(booking = book()), written.promise.then(turn).then(decline)]),
     );
     await expect(booking).rejects.toThrow(REJECTED);
     expect(await names()).toEqual([]);
+  });
+
+  it.each<[string, (first: Promise<unknown>) => Promise<unknown>]>([
+    ['a concurrent write', () => insert('c')],
+    ['a concurrent read', () => names()],
+    ['a later write', (first) => first.then(turn).then(() => insert('c'))],
+  ])('rejects an idle function if the callback fails right after %s', async (_, sibling) => {
+    let booking: Promise<unknown> | undefined;
+    await rolledBack(() => {
+      const first = insert('a');
+      booking = first.then(() => ended.promise).then(() => insert('b'));
+      return Promise.all([first, sibling(first)]);
+    });
+    await expect(booking).rejects.toThrow(REJECTED);
+  });
+
+  it('rejects a function whose first write follows the end of the callback', async () => {
+    let booking: Promise<unknown> | undefined;
+    const transaction = db.transaction(async (manager) => {
+      await insert('a');
+      const first = manager.count(Item).then(() => manager.insert(Item, { name: 'b' }));
+      booking = first.then(() => ended.promise).then(() => insert('c'));
+      throw declined;
+    });
+    await expect(transaction).rejects.toBe(declined);
+    ended.resolve();
+    await expect(booking).rejects.toThrow(REJECTED);
+  });
+
+  describe.each<[string, Work]>([
+    ['a save()', () => db.manager.save(Item, { name: 'a' })],
+    ['a save() of two', () => db.manager.save(Item, [{ name: 'a' }, { name: 'b' }])],
+    [
+      'a save() with cascades',
+      () => db.manager.save(Crate, { items: [{ name: 'a' }, { name: 'b' }] }),
+    ],
+    [
+      'reads and writes',
+      () =>
+        names()
+          .then(turn)
+          .then(() => insert('a'))
+          .then(names)
+          .then(() => insert('b')),
+    ],
+    ['a failed write', () => insert('a').then(() => db.query('DELETE FROM missing').catch(String))],
+    ['a batch', () => db.batch([builder('a'), builder('b')])],
+    ['a nested transaction', () => db.transaction(() => insert('a'))],
+    ['a nested rollback', () => insert('a').then(() => db.transaction(decline).catch(String))],
+    ['a nested optimistic one', () => db.optimisticTransaction((_m, it) => it.add(builder('a')))],
+  ])('of a callback that has awaited %s', (_, write) => {
+    it.each([false, true])('runs its timers and a shared queue (subscriber: %s)', async (has) => {
+      const log = () =>
+        turn().then(() => db.query('INSERT INTO item (name) VALUES (hex(randomblob(8)))'));
+      if (has) db.subscribers.push({ afterInsert: log });
+      // Like p-limit 3 and many mutexes, this queue starts each job in the context of the previous one.
+      const jobs: Work[] = [() => ended.promise];
+      const drain = async (): Promise<void> => {
+        for (const job of jobs) await job();
+      };
+      let background: Promise<unknown> | undefined;
+      await rolledBack(async () => {
+        await write();
+        const timer = sleep(1).then(() => ended.promise);
+        background = Promise.all([drain(), timer.then(() => insert('timer'))]);
+        inRootContext(() => jobs.push(() => insert('other request')));
+        db.subscribers.splice(0);
+      });
+      await background;
+      expect(await names()).toEqual(['other request', 'timer']);
+    });
+  });
+
+  it('runs the background work of a subscriber that has awaited its write', async () => {
+    let background: Promise<unknown> | undefined;
+    db.subscribers.push({
+      async afterInsert() {
+        db.subscribers.splice(0);
+        await insert('log');
+        background = ended.promise.then(() => insert('b'));
+      },
+    });
+    await rolledBack(() => db.manager.save(Item, { name: 'a' }));
+    await background;
+    expect(await names()).toEqual(['b']);
+  });
+
+  it('runs a write to another database', async () => {
+    const other = await databases.open({ entities: [Item] });
+    const log = () => other.manager.insert(Item, { name: 'log' });
+    expect(
+      await errorOf(
+        () =>
+          insert('a')
+            .then(() => ended.promise)
+            .then(log),
+        turn(),
+      ),
+    ).toBe('none');
+  });
+
+  it("undoes the writes that directly follow one in flight at a runner's rollback", async () => {
+    await using runner = db.createQueryRunner();
+    const write = (name: string) => runner.manager.insert(Item, { name });
+    await runner.startTransaction();
+    const booking = write('a')
+      .then(() => write('b'))
+      .then(() => write('c'));
+    await runner.rollbackTransaction();
+    await Promise.allSettled([booking]);
+    await write('own');
+    expect(await names()).toEqual(['own']);
   });
 
   it("rejects the second write of a timer's callback", async () => {
@@ -140,7 +266,7 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
       async afterInsert() {
         const first = db.query("INSERT INTO item (name) VALUES ('b')");
         booking = first.then(() => ended.promise).then(() => insert('c'));
-        await first;
+        await first.then(turn);
         throw declined;
       },
     });
@@ -158,7 +284,7 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
       if (attempt === 0) await inRootContext(() => insert('conflict'));
       const first = insert(`a${attempt}`);
       bookings.push(Promise.allSettled([first, ended.promise]).then(() => insert(`b${attempt}`)));
-      await first;
+      await first.finally(turn);
     });
     ended.resolve();
     await Promise.allSettled(bookings);

@@ -147,6 +147,33 @@ describe.each(ENGINES)('on $name, a subscriber', (engine) => {
     });
   });
 
+  it('sees the data of its own save() among concurrent ones', async () => {
+    const users: Record<string, unknown> = {};
+    let collected: unknown;
+    db.subscribers.splice(
+      0,
+      Infinity,
+      outbox(
+        ({ queryRunner: { data } }, write) => {
+          users[write] = data['user'];
+          (data['pending'] ??= []).push(write);
+        },
+        ({ queryRunner: { data } }) => (collected = data['pending']),
+      ),
+    );
+    await db.transaction(async (own) => {
+      await own.save(Item, { name: 'first' });
+      await Promise.all([
+        db.getRepository(Item).save({ name: 'p' }, { data: { user: 'ada' } }),
+        own.save(Item, [{ name: 'q' }], { data: { user: 'bob' } }),
+        db.manager.save(Item, { name: 'beside' }),
+      ]);
+      await db.manager.save(Item, { name: 'last' });
+    });
+    expect(users).toEqual({ 'insert p': 'ada', 'insert q': 'bob' });
+    expect(collected).toEqual(['insert first', 'insert beside', 'insert last']);
+  });
+
   it('never sees the data of another transaction', async () => {
     const seen: unknown[] = [];
     db.subscribers.splice(

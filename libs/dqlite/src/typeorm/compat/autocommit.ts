@@ -4,6 +4,7 @@
  */
 import type { ObjectLiteral, QueryBuilder, QueryRunner } from 'typeorm';
 import { databaseErrorOf, errorAfterCommit } from '../../errors/index.js';
+import { runAsStep } from '../transactions/late-writes.js';
 import { afterQueuedWrites } from '../transactions/optimistic/after-queued-writes.js';
 import { type InterceptedQuery, interceptQuery, restoreRaw } from './execute-hooks.js';
 import { markHydrated } from './hydrated-values.js';
@@ -41,11 +42,10 @@ export async function executeWrite<T extends WriteResult>(
   builder: Builder,
   execute: () => Promise<T>,
 ): Promise<T> {
+  const { driver } = builder.dataSource;
   try {
-    const result = await afterQueuedWrites(
-      builder.dataSource.driver,
-      builder['queryRunner'],
-      execute,
+    const result = await runAsStep(driver, () =>
+      afterQueuedWrites(driver, builder['queryRunner'], execute),
     );
     restoreRaw(result);
     markHydrated(builder.expressionMap, result.generatedMaps);

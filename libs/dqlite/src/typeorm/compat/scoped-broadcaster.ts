@@ -24,10 +24,11 @@ export function scopedBroadcaster(runner: ScopeRunner, eventRunner: QueryRunner)
         // A method either returns a promise, or appends promises to its first argument.
         const promises = args[0] instanceof BroadcasterResult ? args[0].promises : [];
         const earlier = promises.length;
+        const appended = (): unknown[] => promises.slice(earlier);
         const result = outsidePersisting(() =>
-          transactionScopes.run(scope, () => runAsTask(scope, call)),
+          transactionScopes.run(scope, () => runAsTask(scope, call, appended)),
         );
-        for (const work of [result, ...promises.slice(earlier)]) scope.level?.addPending(work);
+        for (const work of [result, ...appended()]) scope.level?.addPending(work);
         return result;
       };
     },

@@ -19,6 +19,7 @@ import { FindingManager } from '../compat/finds/finding-manager.js';
 import { whilePersisting } from '../compat/hydrated-values.js';
 import { requireOriginal } from '../compat/original-methods.js';
 import { baseOf } from '../compat/overrides.js';
+import { withSaveData } from '../compat/save-data.js';
 import { disableLocalReads } from '../compat/schema-query-runner.js';
 import {
   needsTransaction,
@@ -27,6 +28,7 @@ import {
 import { AmbientTreeRepository } from '../compat/unawaited-operations.js';
 import { consistencyOf, currentOptions, withSqlOptions } from '../query-options.js';
 import { markAmount } from '../values/exact/increments.js';
+import { runAsStep } from './late-writes.js';
 import { afterQueuedWrites } from './optimistic/after-queued-writes.js';
 import {
   TransactionalQueryRunner,
@@ -106,7 +108,9 @@ export class AmbientTransactionManager extends FindingManager {
     const isDedicated = runner !== this.queryRunner;
     try {
       if (runner instanceof TransactionalQueryRunner) {
-        return await runner.transaction(work, { isolation, isDedicated });
+        return await runAsStep(runner.driver, () =>
+          runner.transaction(work, { isolation, isDedicated }),
+        );
       }
       // The application has substituted its own runner, as tests often do.
       const plain = new EntityManager(this.dataSource, runner);
@@ -132,7 +136,9 @@ function persist<T>(
       afterQueuedWrites(dataSource.driver, bound.queryRunner, () => {
         disableLocalReads(bound.queryRunner);
         const call = (given: readonly unknown[]): Promise<T> =>
-          Reflect.apply(Reflect.get(baseOf(manager), method), bound, given);
+          withSaveData(bound.queryRunner, given, () =>
+            Reflect.apply(Reflect.get(baseOf(manager), method), bound, given),
+          );
         const runner = bound.queryRunner;
         const isNested = runner instanceof TransactionalQueryRunner && runner.currentLevel();
         if (isNested && needsTransaction(dataSource, method, args))
@@ -150,7 +156,10 @@ function persist<T>(
       }),
     );
   return participating(queryRunner, () =>
-    method === 'remove' ? run() : whilePersisting(dataSource, run),
+    runAsStep(
+      dataSource.driver,
+      method === 'remove' ? run : () => whilePersisting(dataSource, run),
+    ),
   );
 }
 

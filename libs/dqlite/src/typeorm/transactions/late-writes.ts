@@ -5,6 +5,10 @@
  * of a subscriber, or of a timer or an I/O callback, with all of its promise continuations. After a rollback has undone
  * a write of a task, the task's further writes are rejected. A timer inherits the context of the callback that set it,
  * so an async hook gives each of its calls a new task.
+ *
+ * A shared queue or a loop can inherit a task too, so a task is exempt if its callback has evidently awaited its writes.
+ * A _step_ is one statement, or one operation such as `save()`. From the first write on, the steps must not overlap, and
+ * the next step or the end of the callback must follow each in the same turn of the event loop.
  */
 import {
   AsyncLocalStorage,
@@ -14,6 +18,7 @@ import {
 } from 'node:async_hooks';
 import { DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
+import { AsyncScopes } from '../async-scopes.js';
 
 /** The part of a `TransactionLevel` that tasks need. */
 interface Level {
@@ -24,10 +29,19 @@ interface Level {
 }
 
 interface Task {
-  readonly scope: { readonly level: Level | undefined };
+  readonly scope: {
+    readonly runner: { readonly driver: object };
+    readonly level: Level | undefined;
+  };
   /** The task that has set the timer. It may be awaiting the timer's writes, so they count as its own. */
   readonly origin?: Task;
+  /** Reset at the end of a callback that has awaited its writes. */
   hasWritten: boolean;
+  runningSteps: number;
+  /** The turn in which the latest step ended. */
+  lastTurn?: number;
+  /** Whether steps have overlapped or paused since the first write. */
+  isIrregular?: boolean;
   /** On the clock of `performance.now()`. Set by the first rejection. */
   rejectsUntil?: number;
 }
@@ -36,11 +50,46 @@ interface Task {
 const tasks = new AsyncLocalStorage<readonly Task[]>();
 const currentTasks = (): readonly Task[] => tasks.getStore() ?? [];
 
-/** Calls a transaction's callback or a subscriber as a task. */
-export function runAsTask<T>(scope: Task['scope'], fn: () => T): T {
+/** The tasks whose steps enclose the caller. */
+const steps = new AsyncScopes<Task>();
+/** Counts the callbacks of the event loop while the hook is enabled. */
+let turn = 0;
+
+/**
+ * Calls a transaction's callback or a subscriber as a task.
+ *
+ * @param otherResults the promises that `fn` has delivered without returning them
+ */
+export function runAsTask<T>(
+  scope: Task['scope'],
+  fn: () => T,
+  otherResults = (): unknown[] => [],
+): T {
   if (scope.level === undefined) return fn();
   const outer = currentTasks().filter((task) => isOpen(task) || rejectsWrites(task));
-  return tasks.run([...outer, { scope, hasWritten: false }], fn);
+  const task: Task = { scope, hasWritten: false, runningSteps: 0 };
+  const result = tasks.run([...outer, task], fn);
+  const results = [result, ...otherResults()].filter((it) => it instanceof Promise);
+  const end = (): void => {
+    if (!task.isIrregular && task.runningSteps === 0 && task.lastTurn === turn)
+      task.hasWritten = false;
+  };
+  if (results.length > 0) void Promise.allSettled(results).then(end);
+  return result;
+}
+
+/** Runs `operation` as one step of the caller's innermost task, however many statements and waits it contains. */
+export function runAsStep<T>(driver: object, operation: () => Promise<T>): Promise<T> {
+  const task = currentTasks().findLast((it) => it.scope.runner.driver === driver && isOpen(it));
+  if (task === undefined || steps.get() === task) return operation();
+  task.isIrregular ||= task.hasWritten && task.lastTurn !== turn;
+  const result = steps.run(task, operation);
+  task.runningSteps += 1;
+  return result.finally(() => {
+    task.runningSteps -= 1;
+    task.isIrregular ||= task.hasWritten && task.runningSteps > 0;
+    task.lastTurn = turn;
+  });
 }
 
 /**
@@ -51,8 +100,9 @@ export function runAsTask<T>(scope: Task['scope'], fn: () => T): T {
  * belongs to the callback's task, and must recover.
  * @throws DqliteError `STATEMENT_REFUSED` if a rollback has undone an earlier write
  */
-export function admitWrite(level: Level | undefined, periodMs: number): void {
+export function admitWrite(driver: object, level: Level | undefined, periodMs: number): void {
   for (const task of currentTasks()) {
+    if (task.scope.runner.driver !== driver) continue;
     if (rejectsWrites(task)) {
       task.rejectsUntil ??= performance.now() + periodMs;
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -63,7 +113,7 @@ export function admitWrite(level: Level | undefined, periodMs: number): void {
     }
     if (level?.isWithin(task.scope.level?.effective) !== true) continue;
     task.hasWritten = true;
-    if (task.origin) task.origin.hasWritten = true;
+    if (task.origin) Object.assign(task.origin, { hasWritten: true, isIrregular: true });
   }
 }
 
@@ -80,15 +130,19 @@ function rejectsWrites({ scope, hasWritten, rejectsUntil }: Task): boolean {
 const hook = createHook({
   trackPromises: false,
   before(): void {
-    const inherited = currentTasks();
-    if (inherited.length === 0) return;
     // A library such as p-limit uses an AsyncResource to continue its caller. Promises arrive if another hook tracks them.
     const resource = executionAsyncResource();
     if (resource instanceof AsyncResource || resource instanceof Promise) return;
+    turn += 1;
+    const inherited = currentTasks();
+    if (inherited.length === 0) return;
     tasks.enterWith(
-      inherited
-        .filter(isOpen)
-        .map((task) => ({ scope: task.scope, origin: task.origin ?? task, hasWritten: false })),
+      inherited.filter(isOpen).map((task) => ({
+        scope: task.scope,
+        origin: task.origin ?? task,
+        hasWritten: false,
+        runningSteps: 0,
+      })),
     );
   },
 });

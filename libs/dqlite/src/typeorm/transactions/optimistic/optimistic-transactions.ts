@@ -2,6 +2,7 @@
  * Implements `DqliteDataSource.optimisticTransaction()`. Each attempt is an ordinary `transaction()` on a connection that
  * postpones the write lock, so repositories, subscribers and nested transactions need no special case.
  */
+import { AsyncResource } from 'node:async_hooks';
 import type { EntityManager } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../../../engine/engine.js';
 import { databaseErrorOf, DqliteError, errorAfterCommit } from '../../../errors/index.js';
@@ -11,6 +12,7 @@ import type { SqliteDataSource } from '../../compat/sqlite-data-source.js';
 import { withIdleTimeout } from '../idle-timeout-connection.js';
 import { PooledQueryRunner } from '../../pooled-query-runner.js';
 import { currentOptions, withSqlOptions } from '../../query-options.js';
+import { runAsStep } from '../late-writes.js';
 import type { RetryCallOptions } from '../retry-calls.js';
 import { tracedConnection } from '../../traced-engine.js';
 import { transactionEnded } from '../transaction-level.js';
@@ -70,7 +72,9 @@ class OptimisticTransactions {
     }
     if (ambientLevel(dataSource.driver)) {
       const runner = dataSource.driver.createQueryRunner('master');
-      return withSqlOptions(options, () => this.#transaction(runner, work));
+      return withSqlOptions(options, () =>
+        runAsStep(runner.driver, () => this.#transaction(runner, work)),
+      );
     }
     // Never retry an unknown outcome, even if the caller reuses the options of retryableTransaction().
     return dataSource.retrying(() => this.#untilNoConflict(work), {
@@ -121,10 +125,11 @@ class OptimisticTransactions {
     connection?: OptimisticConnection,
   ): Promise<T> {
     Object.assign(runner, { manager: this.dataSource.createEntityManager(runner) });
+    const caller = new AsyncResource('MicroclusterQueuedWrites');
     const withWrites = async (manager: EntityManager): Promise<T> => {
       const level = runner.currentLevel();
       if (level === undefined) throw transactionEnded();
-      const queue = new QueuedWrites(runner, level, connection);
+      const queue = new QueuedWrites(runner, level, connection, caller);
       level.writes = queue;
       try {
         return await work(manager, { add: (...statements) => queue.add(statements.flat()) });

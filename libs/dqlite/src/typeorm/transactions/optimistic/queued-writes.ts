@@ -2,7 +2,7 @@
  * The statements of `writes.add()`. They are sent before the next direct write of their transaction, or before its
  * commit. That rule is the same with and without the lock, so a callback behaves the same in every attempt.
  */
-import { AsyncResource } from 'node:async_hooks';
+import type { AsyncResource } from 'node:async_hooks';
 import { Deadline } from '../../../client/deadline.js';
 import { DqliteError } from '../../../errors/index.js';
 import { hasListeners, runEach } from '../../writes/batch.js';
@@ -22,16 +22,19 @@ export class QueuedWrites implements WriteQueue {
   #inputs: BatchInput[] = [];
   #sent = 0;
   #isClosed = false;
-  /** The callback's context, so that the signal or the deadline of one direct write does not apply to the statements. */
-  readonly #callback = new AsyncResource('MicroclusterQueuedWrites');
   /** Set until the statements that have been taken from the queue have run. It stays rejected after a failure. */
   #sending: Promise<unknown> | undefined;
 
-  /** @param connection undefined inside another transaction */
+  /**
+   * @param connection undefined inside another transaction
+   * @param caller the context of the transaction's caller. The statements run in it, so that the options of a direct write
+   * do not apply to them, and so that they do not count as writes that the callback has not awaited.
+   */
   constructor(
     private readonly runner: PooledQueryRunner,
     private readonly level: TransactionLevel,
     private readonly connection: OptimisticConnection | undefined,
+    private readonly caller: AsyncResource,
   ) {}
 
   add(statements: readonly unknown[]): void {
@@ -56,7 +59,7 @@ export class QueuedWrites implements WriteQueue {
   send(isLast = false): Promise<unknown> | undefined {
     if (this.#inputs.length === 0) return this.#sending;
     const inputs = this.#inputs.splice(0);
-    const running = this.#callback.runInAsyncScope(() => this.#run(inputs, this.#sent, isLast));
+    const running = this.caller.runInAsyncScope(() => this.#run(inputs, this.#sent, isLast));
     const sending = Promise.all([this.#sending, running]);
     const forget = (): void => {
       if (this.#sending === sending) this.#sending = undefined;
