@@ -408,7 +408,7 @@ function batchCall(
 const REFRESH_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';
 /** SQLite reports these compile errors without checking whether the connection's cached schema is current. */
 const STALE_SCHEMA =
-  /ON CONFLICT clause does not match|has \d+ columns but|\d+ values for|generated column|because it is a view|foreign key mismatch/;
+  /ON CONFLICT clause does not match|has \d+ columns but|\d+ values for|generated column|because it is a view|foreign key mismatch|no such table: main\./;
 
 /** Whether the statement changes the schema, or is a pragma that may read it. */
 function usesCachedSchema({ kind, useQuery }: Statement): boolean {

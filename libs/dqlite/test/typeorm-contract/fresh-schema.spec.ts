@@ -63,6 +63,21 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
     await expect(dataSource.query(`${insert} (2, 1, 'x')`)).rejects.toThrow('UNIQUE');
   });
 
+  it('fires a trigger whose table another connection has created', async () => {
+    await dataSource.query('CREATE TABLE t (a)');
+    await dataSource.query(
+      'CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO log VALUES (1); END',
+    );
+    await using runner = dataSource.createQueryRunner();
+    await runner.connect();
+    await runner.query('SELECT * FROM t');
+    await dataSource.query('CREATE TABLE log (a)');
+
+    await runner.query('INSERT INTO t VALUES (1)');
+
+    expect(await dataSource.query('SELECT a FROM log')).toEqual([{ a: 1 }]);
+  });
+
   it('matches the entities right after the migrations have run', async () => {
     const entities = [Author, Book, Tag, Item];
     const created = await databases.open({ entities });
