@@ -93,5 +93,5 @@ export function withOrigins<Options extends SqlCallOptions>(
   statements: readonly BoundStatement[],
 ): Options {
   if (!statements.some((it) => origins.has(it))) return options;
-  return { ...options, origins: new Map(statements.map((it) => [it.parsed.sql, origins.get(it)])) };
+  return { ...options, origins: statements.map((it) => [it.parsed.sql, origins.get(it)]) };
 }

@@ -117,7 +117,9 @@ const WRAPPERS = {
 export type Patch = (
   target: object,
   name: string,
-  wrap: (call: () => unknown, self: ObjectLiteral, args: unknown[]) => unknown,
+  wrap:
+    | ((call: () => unknown, self: ObjectLiteral, args: unknown[]) => unknown)
+    | PropertyDescriptor,
 ) => void;
 type Extension = (patch: Patch, db: DataSource) => void;
 
@@ -146,6 +148,19 @@ const registered =
     }
     patch(QueryBuilder['queryBuilderRegistry'], name, (_, __, [it]) => new Registered(it));
   };
+
+/** Keeps the tenant of a builder, from the time of its condition, in a place that `clone()` does not copy. */
+const remembered =
+  (set: (builder) => unknown, get: (builder) => string | undefined): Extension =>
+  (patch) => {
+    for (const { prototype } of [UpdateQueryBuilder, DeleteQueryBuilder])
+      patch(prototype, 'andWhere', (call, builder) => (set(builder), call()));
+    patch(QueryBuilder.prototype, 'createWhereExpression', (call, builder) =>
+      get(builder) ? `${call()} AND tenant = '${get(builder)}'` : call(),
+    );
+  };
+const mapOf = (db: DataSource) => db.createQueryBuilder('doc', 'doc').expressionMap;
+const tenants = new WeakMap<object, string>();
 
 export const EXTENSIONS: Record<string, Extension> = Object.fromEntries([
   // Try every wrapper in one place, and every place with a subclass and a proxy.
@@ -210,6 +225,93 @@ export const EXTENSIONS: Record<string, Extension> = Object.fromEntries([
       patch(db, 'createQueryBuilder', (_, self, args) =>
         DataSource.prototype.createQueryBuilder.apply(self, args),
       ),
+    'a property of the expression map': remembered(
+      (it) => (it.expressionMap.tenant = request.tenant),
+      (it) => it.expressionMap.tenant,
+    ),
+    'a WeakMap by builder': remembered(
+      (it) => tenants.set(it, request.tenant),
+      (it) => tenants.get(it),
+    ),
+    'a field of a DELETE builder, with a traced clone()': (patch) => {
+      class Scoped extends DeleteQueryBuilder<ObjectLiteral> {
+        tenant = '';
+
+        override getQuery() {
+          if (this.tenant) filter(this, this.tenant);
+          return super.getQuery();
+        }
+      }
+      patch(QueryBuilder.prototype, 'clone', (call) => call());
+      patch(QueryBuilder['queryBuilderRegistry'], 'DeleteQueryBuilder', (_, __, [it]) =>
+        Object.assign(new Scoped(it), request),
+      );
+    },
+    'fields of an INSERT builder': (patch) => {
+      class Buffered extends InsertQueryBuilder<ObjectLiteral> {
+        rows = [{ id: 8, tenant: request.tenant }];
+        recorded = [];
+
+        override execute() {
+          this.values(this.rows);
+          return super.execute();
+        }
+      }
+      const registry = QueryBuilder['queryBuilderRegistry'];
+      patch(registry, 'InsertQueryBuilder', (_, __, [it]) => new Buffered(it));
+    },
+    "SelectQueryBuilder's execute()": before(SelectQueryBuilder, 'execute'),
+    'an accessor of the expression map': (patch, db) =>
+      patch(Object.getPrototypeOf(mapOf(db)), 'extraAppendedAndWhereCondition', {
+        get(this: ObjectLiteral) {
+          const isDoc = this.queryType === 'select' && this.mainAlias?.name === 'doc';
+          return isDoc ? `doc.tenant = '${request.tenant}'` : '';
+        },
+        set() {},
+      }),
+    'an accessor of an alias': (patch, db) =>
+      patch(Object.getPrototypeOf(mapOf(db).mainAlias), 'subQuery', {
+        get(this: ObjectLiteral) {
+          const own = `(SELECT * FROM doc WHERE tenant = '${request.tenant}')`;
+          return this.name === 'doc' ? own : tenants.get(this);
+        },
+        set(value) {
+          tenants.set(this, value);
+        },
+      }),
+    "an entity's order": (patch, db) =>
+      patch(db.getMetadata('doc'), 'orderBy', {
+        get: () => ({ id: request.tenant === 'red' ? 'ASC' : 'DESC' }),
+      }),
+    "a column's name": (patch, db) =>
+      patch(db.getMetadata('doc').columns[1], 'databaseName', {
+        get: () => (request.tenant === 'red' ? 'tenant' : 'deleted'),
+      }),
+    "an entity's delete date": (patch, db) =>
+      patch(db.getMetadata('doc'), 'deleteDateColumn', { value: db.getMetadata('doc').columns[1] }),
+    "a manager's state in save()": (patch, db) =>
+      patch(EntityManager.prototype, 'save', (call, manager, [, entity]) => {
+        if (manager === db.manager) Object.assign(entity as object, request);
+        return call();
+      }),
+    'a check in a registered UPDATE builder': (patch) => {
+      class Checked extends UpdateQueryBuilder<ObjectLiteral> {
+        override async execute(): Promise<never> {
+          await super.execute();
+          throw new RangeError('Over the quota');
+        }
+      }
+      const registry = QueryBuilder['queryBuilderRegistry'];
+      patch(registry, 'UpdateQueryBuilder', (call, _, [it]) =>
+        Reflect.get(it as object, 'queryRunner') ? new Checked(it as never) : call(),
+      );
+    },
+    'a check after an UPDATE': (patch) =>
+      patch(UpdateQueryBuilder.prototype, 'execute', async (call, builder) => {
+        const result = await call();
+        if (builder.expressionMap.valuesSet.views === 7) throw new RangeError('Over the quota');
+        return result;
+      }),
     'a registered UPDATE builder': registered('UpdateQueryBuilder', UpdateQueryBuilder),
     'a registered DELETE builder': registered('DeleteQueryBuilder', DeleteQueryBuilder),
     'a registered INSERT builder': registered('InsertQueryBuilder', InsertQueryBuilder),
@@ -221,6 +323,7 @@ const relations = { folder: true };
 
 export const CALLS: Record<string, (docs: Repository<ObjectLiteral>) => Promise<unknown>> = {
   find: (it) => it.find({ order }),
+  'find without an order': (it) => it.find(),
   findBy: (it) => it.findBy({ id: 2 }),
   findOneBy: (it) => it.findOneBy({ id: 2 }),
   'findOne with a join': (it) => it.findOne({ where: { views: 0 }, relations, order }),

@@ -12,7 +12,8 @@ import {
   SelectQueryBuilder,
   UpdateQueryBuilder,
 } from 'typeorm';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { originalMethods } from '../../src/typeorm/compat/original-methods.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { CALLS, ENTITIES, EXTENSIONS, type Patch, request, RESET } from './extensions.fixture.js';
@@ -24,10 +25,11 @@ function patcher(): Patch & Disposable {
     const [previous, method] = [Object.getOwnPropertyDescriptor(target, name), target[name]];
     const { [name]: value } = {
       [name](...args) {
-        return wrap(() => method.apply(this, args), this, args);
+        return typeof wrap === 'function' && wrap(() => method.apply(this, args), this, args);
       },
     };
-    Object.defineProperty(target, name, { value, configurable: true, writable: true });
+    const property = typeof wrap === 'function' ? { value, writable: true } : wrap;
+    Object.defineProperty(target, name, { ...property, configurable: true });
     undo.defer(() =>
       previous ? Object.defineProperty(target, name, previous) : delete target[name],
     );
@@ -87,9 +89,12 @@ describe("an application's extensions", () => {
     expect(await extended(db, name, () => outcomesOf(db))).toEqual(expected);
   });
 
-  it.each(Object.keys(EXTENSIONS))('run in a batch, or are refused: %s', async (name) => {
+  it.each(Object.keys(EXTENSIONS))('run in a batch: %s', async (name) => {
+    const rawMethod = name.endsWith('execute()') ? 'execute' : 'getRawMany';
     const calls = (run) => ({
       select: (docs) => run(docs.createQueryBuilder('doc').orderBy('doc.id'), 'getMany'),
+      raw: (docs) =>
+        run(docs.createQueryBuilder('doc').select('doc.id', 'id').orderBy('id'), rawMethod),
       update: (docs) => run(docs.createQueryBuilder().update({ views: 1 }).andWhere('id < 4')),
       delete: (docs) => run(docs.createQueryBuilder().delete().andWhere('id < 4')),
     });
@@ -97,14 +102,9 @@ describe("an application's extensions", () => {
       const result = await builder[method]();
       return result.affected ?? result;
     };
-    const batched = async (builder, method) => {
-      try {
-        const [result] = await db.batch([builder]);
-        return result.affected ?? result;
-      } catch (error) {
-        if (!/clone\(\); override that method/.test(error.message)) throw error;
-        return alone(builder, method);
-      }
+    const batched = async (builder) => {
+      const [result] = await db.batch([builder]);
+      return result.affected ?? result;
     };
     const expected = await extended(oracle, name, () => outcomesOf(oracle, calls(alone)));
 
@@ -163,6 +163,93 @@ describe("an application's extensions", () => {
     await db.batch([builder().delete().where('id > 1'), builder().update()]);
 
     expect(await db.query('SELECT views FROM doc')).toEqual([{ views: 1 }]);
+  });
+
+  it('get the state that a builder had when it was added, and leave the builder unchanged', async () => {
+    for (const sql of RESET) await db.query(sql);
+    using patch = patcher();
+    patch(QueryBuilder.prototype, 'getQueryAndParameters', (call) => call());
+    const ids = db.createQueryBuilder('doc', 'doc').select('doc.id', 'id').where('doc.id = :id');
+    const builder = db.createQueryBuilder().update('doc').addCommonTableExpression(ids, 'ids');
+    builder.where('id IN ids');
+
+    await db.optimisticTransaction((_, writes) => {
+      for (const id of [1, 2]) {
+        ids.setParameters({ id });
+        writes.add(builder.set({ views: id }));
+      }
+    });
+    ids.setParameters({ id: 3 });
+    await builder.execute();
+
+    const rows = await db.query('SELECT views FROM doc ORDER BY id');
+    expect(rows.map(({ views }) => views)).toEqual([1, 2, 2, 0]);
+  });
+
+  it('get the private state that their own clone() has copied when they were added', async () => {
+    class Scoped extends UpdateQueryBuilder<ObjectLiteral> {
+      #id = 0;
+
+      only(id: number) {
+        this.#id = id;
+        return this;
+      }
+
+      override clone() {
+        return super.clone().only(this.#id);
+      }
+
+      override execute() {
+        this.where({ id: this.#id });
+        return super.execute();
+      }
+    }
+    for (const sql of RESET) await db.query(sql);
+    const builder = new Scoped(db.createQueryBuilder().update('doc', { views: 1 }));
+
+    await Promise.all([1, 2].map((id) => db.batch([builder.only(id)])));
+
+    expect(await db.query('SELECT id FROM doc WHERE views = 1')).toEqual([{ id: 1 }, { id: 2 }]);
+  });
+
+  it('are refused if two batches run the same builder at once', async () => {
+    using patch = patcher();
+    const builder = db.createQueryBuilder('doc', 'doc');
+    patch(builder, 'getMany', () => db.batch([builder]));
+
+    await expect(db.batch([builder])).rejects.toThrow('pass a new builder');
+  });
+
+  it('can wrap the functions of the data source in a proxy', async () => {
+    const proxy = new Proxy(db, {
+      get: (target, name, self) =>
+        typeof target[name] === 'function' ? target[name].bind(self) : target[name],
+    });
+
+    expect(await proxy.createQueryBuilder('doc', 'doc').where('id = 0').getMany()).toEqual([]);
+  });
+
+  it('can extend QueryBuilder itself', async () => {
+    class Custom extends QueryBuilder<ObjectLiteral> {
+      getQuery() {
+        return `${this.createComment()}SELECT 1 AS one`;
+      }
+    }
+
+    expect(await new Custom(db).execute()).toEqual([{ one: 1 }]);
+  });
+
+  it('run if the process forbids code generation', () => {
+    vi.stubGlobal('Function', new Proxy(Function, { construct: () => assert.fail('Forbidden') }));
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const isOriginal = originalMethods([QueryBuilder], ['clone']);
+
+    expect(isOriginal(QueryBuilder.prototype)).toBe(true);
+    expect(isOriginal({ clone() {} })).toBe(false);
+  });
+
+  it('are refused if they change portedFrom after the construction', () => {
+    expect(() => db.setOptions({ portedFrom: 'postgres' } as object)).toThrow('constructor');
   });
 
   it('leave the builders of other data sources unchanged', () => {
@@ -225,6 +312,37 @@ describe("an application's extensions", () => {
     expect(() => new Custom(db)).toThrow("'describe' of Custom");
   });
 
+  it('are refused if one of their fields would hide a method of an override', async () => {
+    class Custom extends InsertQueryBuilder<ObjectLiteral> {
+      complete = false;
+    }
+    const builder = new Custom(db.createQueryBuilder().insert()).into('doc');
+
+    await expect(builder.values({ id: 20, tenant: '' }).execute()).rejects.toThrow(
+      "'complete' of Custom",
+    );
+  });
+
+  it('run for each statement of an insert that is rebuilt', async () => {
+    const columns = {
+      id: { type: 'integer', primary: true, generated: true },
+      n: { type: 'integer', default: 1 },
+    } as const;
+    const entities = [new EntitySchema({ name: 'row', columns })];
+    const { manager } = await databases.open({ entities });
+    using patch = patcher();
+    patch(InsertQueryBuilder.prototype, 'getQueryAndParameters', (call) => {
+      const [sql, values] = call() as [string, unknown[]];
+      return [sql.replaceAll(', 2)', ', 3)'), values];
+    });
+
+    const mixed = await manager.upsert('row', [{ id: 4, n: 2 }, { n: 2 }], ['id']);
+    const computed = await manager.upsert('row', { id: () => '2 + 5', n: 2 }, ['id']);
+
+    const rows = [4, 5, 7].map((id) => ({ id, n: 3 }));
+    expect([...mixed.generatedMaps, ...computed.generatedMaps]).toEqual(rows);
+  });
+
   it('are refused if an insert would send statements that skip them', async () => {
     const columns = {
       id: { type: 'integer', primary: true },
@@ -233,7 +351,7 @@ describe("an application's extensions", () => {
     const entities = [new EntitySchema({ name: 'row', columns })];
     const { manager } = await databases.open({ entities });
     using patch = patcher();
-    patch(QueryBuilder.prototype, 'getQueryAndParameters', (call) => call());
+    patch(InsertQueryBuilder.prototype, 'createValuesExpression', (call) => call());
 
     await expect(manager.upsert('row', { id: () => '2 + 3' }, ['id'])).rejects.toThrow(
       'updateEntity(false)',

@@ -28,6 +28,11 @@ const CHANGES: Record<string, (builder: Builder) => Builder> = {
   'a longer number': (it) => it.where('n > 1:two AND n * 0.:two > 4.5'),
   'a longer name': (it) => it.addSelect('n AS n:two'),
   'a column without an alias': (it) => it.addSelect('n * :two'),
+  'several such columns': (it) =>
+    it.select([':two', 'n IS DISTINCT FROM :two', ':two + item.n', 'CASE WHEN n THEN :two END']),
+  'such a column after DISTINCT': (it) => it.select(":two || 'a' COLLATE NOCASE").distinct(),
+  'an alias without AS': (it) => it.select(['n * :two a', '(:two) "b"', ':two IS NULL c']),
+  'a window': (it) => it.addSelect('count(*) OVER (ORDER BY :x)', 'c').setParameter('x', 'x'),
   'a type': (it) => it.addSelect('CAST(n AS decimal(9, :two))', 'cast'),
   'likelihood()': (it) => it.where('likelihood(id > 1, :half)', { half: 0.5 }),
   'a sign': (it) => it.where('id > - :less', { less: -2 }),
@@ -75,6 +80,41 @@ describe.each(ENGINES)('numbers in the SQL of a builder on $name', (engine) => {
 
     expect((await sorted(2)).map(({ n }) => n)).toEqual([10, 10, 20, 30]);
     await expect(sorted('n')).rejects.toThrow(/:column.*orderBy\(\)/);
+  });
+
+  async function openEvents(portedFrom?: string) {
+    const columns = {
+      id: { type: 'integer', primary: true },
+      at: { type: Date },
+      title: { type: 'text' },
+    } as const;
+    const event = new EntitySchema({ name: 'event', columns });
+    const db = await databases.open({ entities: [event], portedFrom });
+    await db.query(
+      "INSERT INTO event VALUES (1, '2026-01-01 10:00:00.000', 'a:id'), (2, '2026-01-03 10:00:00.000', '')",
+    );
+    return () => db.createQueryBuilder('event', 'e').setParameter('t', Date.UTC(2026, 0, 2));
+  }
+
+  it('are converted wherever they can be bound', async () => {
+    const events = await openEvents();
+
+    for (const column of [
+      'count(*) FILTER (WHERE e.at > :t)',
+      'count(*) FILTER (WHERE e.at > :t) later',
+      '(SELECT sum((SELECT x.at > :t)) FROM event x) AS later',
+      '(WITH w AS MATERIALIZED (SELECT 1 FROM event x WHERE x.at > :t) SELECT count(*) FROM w)',
+    ])
+      expect.soft(Object.values(await events().select(column).getRawOne()), column).toEqual([1]);
+  });
+
+  it.each(['postgres', 'mysql'])('stay out of quotes and stay bound, from %s', async (from) => {
+    const events = await openEvents(from);
+
+    for (const id of [2, '2'])
+      expect(await events().where("e.title = 'a:id' OR e.id = :id", { id }).getCount()).toBe(2);
+    expect(await events().select(':k v').setParameter('k', 5).getRawOne()).toEqual({ v: 5 });
+    await expect(events().select('e.at > :t').getRawOne()).rejects.toThrow('valid date');
   });
 
   it('names another value within a string', async () => {

@@ -45,6 +45,37 @@ describe.each(ENGINES)('the diagnostics channel on $name', (engine) => {
     ]);
   });
 
+  it('tells apart the statements of a batch that send the same SQL', async () => {
+    const db = await databases.open({ entities: [Note] });
+    const remove = (name) =>
+      db
+        .createQueryBuilder()
+        .delete()
+        .from(Note)
+        .where(`id = :${name}`, { [name]: 1 });
+
+    const messages = await published(() => db.batch([remove('a'), remove('b')]));
+
+    expect(messages.map(({ writtenSql }) => writtenSql.slice(-2))).toEqual([':a', ':b']);
+  });
+
+  it('has the written SQL of a read that an optimistic transaction repeats', async () => {
+    const db = await databases.open({ entities: [Note] });
+
+    const messages = await published(() =>
+      db.optimisticTransaction(async (manager, writes) => {
+        await manager.findBy(Note, { id: 1 });
+        writes.add(manager.createQueryBuilder().delete().from(Note).where({ id: 1 }));
+      }),
+    );
+
+    expect(messages.map(({ writtenSql }) => /:orm_param/.test(writtenSql))).toEqual([
+      true,
+      true,
+      true,
+    ]);
+  });
+
   it('tells whether a find has reused its SQL', async () => {
     const { manager } = await databases.open({ entities: [Note] });
 

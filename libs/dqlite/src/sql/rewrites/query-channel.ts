@@ -23,8 +23,8 @@ export interface QueryOrigin {
   isCached: boolean;
 }
 
-/** The origins of the statements of one call, by the `sql` of their classification. */
-export type QueryOrigins = ReadonlyMap<string, QueryOrigin | undefined>;
+/** The origins of the statements of one call, in order, each with the `sql` of its classification. */
+export type QueryOrigins = (readonly [sql: string, origin: QueryOrigin | undefined])[];
 
 export const queryChannel = channel('microcluster:query');
 

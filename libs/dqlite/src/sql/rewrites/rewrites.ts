@@ -20,6 +20,7 @@ import { unwrapSubqueryLists } from './subquery-lists.js';
 import {
   queryChannel,
   type QueryMessage,
+  type QueryOrigin,
   type QueryOrigins,
   startOrigin,
 } from './query-channel.js';
@@ -94,6 +95,14 @@ export function rewrite(
   return current;
 }
 
+/** Moves the entry to the end, so that the next statement with the same SQL gets its own, also in a retry. */
+function nextOrigin(origins: QueryOrigins, { parsed }: BoundStatement): QueryOrigin | undefined {
+  const at = origins.findIndex(([sql]) => sql === parsed.sql);
+  if (at === -1) return undefined;
+  origins.push(...origins.splice(at, 1));
+  return origins.at(-1)?.[1];
+}
+
 /** Applies the rewrites of an engine to a statement that it is about to send, and publishes the result. */
 export function rewriteToSend(
   given: BoundStatement,
@@ -101,7 +110,7 @@ export function rewriteToSend(
   options: { readonly origins?: QueryOrigins } | undefined,
   context?: RewriteContext,
 ): BoundStatement {
-  const origin = startOrigin(given.sql, options?.origins?.get(given.parsed.sql));
+  const origin = startOrigin(given.sql, options?.origins && nextOrigin(options.origins, given));
   const statement = rewrite(given, engine, context, origin?.rewrites);
   if (origin === undefined) return statement;
   const { sql, parameters } = statement;

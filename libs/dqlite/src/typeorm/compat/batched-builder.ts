@@ -5,7 +5,7 @@ import {
   type ObjectLiteral,
   QueryBuilder,
   type QueryRunner,
-  type SelectQueryBuilder,
+  SelectQueryBuilder,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
@@ -13,11 +13,20 @@ import { DqliteError } from '../../errors/index.js';
 import { copyParameter } from '../../values.js';
 import { type InterceptedQuery, interceptQuery } from './execute-hooks.js';
 import { originalMethods } from './original-methods.js';
-import { hasSubclass } from './overrides.js';
+import { baseOf, hasOnlyOriginalMethods, hasSubclass } from './overrides.js';
 
 export type Builder = QueryBuilder<ObjectLiteral>;
 
-const hasOriginalClone = originalMethods([QueryBuilder], ['clone']);
+const hasOriginalExecute = originalMethods([QueryBuilder], ['execute']);
+const hasOriginalRawMany = originalMethods([SelectQueryBuilder], ['getRawMany']);
+
+/**
+ * The application's code can keep state that no copy has, such as a private field or an entry in a WeakMap. The copy of
+ * a builder with such code therefore only records its state, and the builder itself runs. These are those builders.
+ */
+const originals = new WeakMap<Builder, Builder>();
+/** The execution that last changed the state of such a builder. */
+const executions = new WeakMap<Builder, DisposableStack>();
 
 /** A relation builder is not one of them, because its methods run their statements at once. */
 export function isBuilder(value: unknown): value is Builder {
@@ -35,25 +44,13 @@ export function runnerOf(builder: Builder): QueryRunner | undefined {
   return builder['queryRunner'];
 }
 
-/**
- * Copies a builder, which the application may change or execute again.
- *
- * @throws DqliteError `STATEMENT_REFUSED` if the copy could lack code or state that the application has added
- */
-export function copyOf(builder: Builder): Builder {
-  const copy = builder.clone();
-  const advice =
-    'a batch runs the result of clone(); override that method to keep it, or use transaction()';
-  if (types.isProxy(builder) && !types.isProxy(copy)) refuse('a Proxy around its builder', advice);
-  if (hasSubclass(builder) && hasOriginalClone(builder))
-    refuse(`the builder class ${builder.constructor.name}`, advice);
-  for (const name of Reflect.ownKeys(builder).filter((it) => !Object.hasOwn(copy, it))) {
-    const property = Object.getOwnPropertyDescriptor(builder, name) ?? {};
-    // A function can refer to the original builder.
-    if (property.get || typeof property.value === 'function')
-      refuse(`its own method ${String(name)}()`, advice);
-    Object.defineProperty(copy, name, property);
-  }
+/** Whether the application's code runs when this result of {@link deepCopyOf} is executed. */
+export function runsApplicationCode(copy: Builder): boolean {
+  return originals.has(copy);
+}
+
+/** Copies a builder, which the application may change or execute again. */
+export function copyOf(builder: Builder, copy = builder.clone()): Builder {
   // Copy the options too, because clone() drops the values of setOption(), also in the builders that it contains.
   const { options, insertFromSelect, commonTableExpressions } = builder.expressionMap;
   Object.assign(copy.expressionMap, {
@@ -67,7 +64,7 @@ export function copyOf(builder: Builder): Builder {
 
 /** Like {@link copyOf}, but shares nothing that the application can change, except the rows (`saved-rows.ts`). */
 export function deepCopyOf(builder: Builder): Builder {
-  const copy = copyOf(builder);
+  const copy = copyOf(builder, isOriginal(builder) ? builder.clone() : stateOf(builder));
   const { expressionMap: map } = copy;
   const { parameters, insertColumns, returning, onUpdate, orderBys, insertFromSelect } = map;
   Object.assign(map, copyData({ parameters, insertColumns, returning, onUpdate, orderBys }), {
@@ -79,6 +76,48 @@ export function deepCopyOf(builder: Builder): Builder {
     })),
   });
   return copy;
+}
+
+function isOriginal(builder: Builder | string | undefined): boolean {
+  if (typeof builder !== 'object') return true;
+  const { insertFromSelect, commonTableExpressions: tables } = builder.expressionMap;
+  const nested = [insertFromSelect, ...tables.map(({ queryBuilder }) => queryBuilder)];
+  return hasOnlyOriginalMethods(builder) && nested.every(isOriginal);
+}
+
+function stateOf(builder: Builder): Builder {
+  const { expressionMap: map } = builder;
+  const copy = Object.create(null, Object.getOwnPropertyDescriptors(builder));
+  // A class that declares clone() can also record its private state, which the caller may change after the call.
+  const canClone =
+    !types.isProxy(builder) && hasSubclass(builder) && Object.hasOwn(baseOf(builder), 'clone');
+  originals.set(copy, canClone ? builder.clone() : builder);
+  return Object.assign(copy, { expressionMap: { ...map, ...map.clone() } });
+}
+
+/** @returns the builder to execute. One of the application has the recorded state until `undo` is disposed. */
+function toExecutable(copy: Builder, undo: DisposableStack): Builder {
+  const builder = originals.get(copy);
+  if (builder === undefined) return copy;
+  const other = executions.get(builder) ?? undo;
+  if (other !== undo && !other.disposed)
+    refuse('a builder that another batch is running', 'pass a new builder to each batch');
+  executions.set(builder, undo);
+  const { expressionMap: map } = builder;
+  const [fields, state] = [Object.getOwnPropertyDescriptors(builder), { ...map }];
+  undo.defer(
+    () => void Object.assign(Object.defineProperties(builder, fields).expressionMap, state),
+  );
+  Object.defineProperties(builder, Object.getOwnPropertyDescriptors(copy));
+  const { insertFromSelect, commonTableExpressions } = copy.expressionMap;
+  const expressionMap = Object.assign(map, copy.expressionMap, {
+    insertFromSelect: insertFromSelect && toExecutable(insertFromSelect, undo),
+    commonTableExpressions: commonTableExpressions.map(({ queryBuilder: it, ...rest }) => ({
+      ...rest,
+      queryBuilder: typeof it === 'string' ? it : toExecutable(it, undo),
+    })),
+  });
+  return Object.assign(builder, { expressionMap });
 }
 
 /** Copies arrays, plain objects, dates and byte arrays. @param parents ends the recursion in a cycle */
@@ -120,13 +159,16 @@ export function checkBatchable(builder: Builder, isInTransaction: boolean): void
 /**
  * Executes a copy from {@link copyOf}, with `query` in place of the runner's method. Subscribers get the runner itself.
  */
-export function executeThrough(
+export async function executeThrough(
   copy: Builder,
   runner: QueryRunner,
   query: InterceptedQuery,
 ): Promise<unknown> {
-  if (InstanceChecker.isSelectQueryBuilder(copy)) return select(copy.cache(false), runner, query);
-  return copy.setQueryRunner(interceptQuery(runner, false, query)).execute();
+  using undo = new DisposableStack();
+  const builder = toExecutable(copy, undo);
+  return await (InstanceChecker.isSelectQueryBuilder(builder)
+    ? select(builder.cache(false), runner, query)
+    : builder.setQueryRunner(interceptQuery(runner, false, query)).execute());
 }
 
 async function select(
@@ -151,7 +193,14 @@ async function select(
       Object.assign(copy, { queryRunner });
     }
   };
-  return entityColumns(map).length > 0 ? copy.getMany() : copy.getRawMany();
+  try {
+    if (entityColumns(map).length > 0) return await copy.getMany();
+    // Both methods return the raw rows, so call the one that the application has replaced.
+    const usesExecute = hasOriginalRawMany(copy) && !hasOriginalExecute(copy);
+    return await (usesExecute ? copy.execute() : copy.getRawMany());
+  } finally {
+    Reflect.deleteProperty(copy, 'obtainQueryRunner');
+  }
 }
 
 /** The selected columns from which TypeORM builds the main entity. It does not find a column under another alias. */

@@ -30,6 +30,13 @@ import { DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 type Builder = QueryBuilder<ObjectLiteral>;
 
+const WRITERS = [
+  InsertQueryBuilder,
+  UpdateQueryBuilder,
+  SoftDeleteQueryBuilder,
+  DeleteQueryBuilder,
+];
+
 /** The overrides of every kind of builder, unless that kind has its own. */
 export abstract class CommonOverrides extends ownClass(QueryBuilder)<ObjectLiteral> {
   protected override replacePropertyNamesForTheWholeQuery(sql: string): string {
@@ -49,7 +56,7 @@ const ADOPT = Symbol.for('microcluster.adoptBuilder');
 
 /** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` if TypeORM's builders no longer assign their data source */
 export function overrideBuilders(dataSource: DataSource): void {
-  Object.defineProperty(dataSource, ADOPT, { value: adopt });
+  Object.defineProperty(dataSource, ADOPT, { value: adopt, configurable: true });
   requireApi(hasOverrides(new SelectQueryBuilder(dataSource)), 'the constructor of QueryBuilder');
 }
 
@@ -74,7 +81,7 @@ function restoring(method: (this: Builder, ...args: unknown[]) => unknown): type
   return function (...args) {
     if (!hasOverrides(this) && ADOPT in this.dataSource) {
       // The `execute()` of a write has already begun without its override.
-      if (!(this instanceof SelectQueryBuilder)) {
+      if (WRITERS.some((type) => this instanceof type)) {
         throw new DqliteError('MISUSE', {
           what: 'Replacing the prototype of a query builder that writes',
           reason: "it removes the data source's checks; call new YourBuilder(builder) instead",

@@ -31,8 +31,15 @@ export function interceptQuery(
   return new Proxy(runner, {
     get(target, name): unknown {
       if (name === 'query')
-        return (sql: string, values: unknown[], _: boolean, following?: BuiltQuery[]) =>
-          query([sql, values], following);
+        return (
+          sql: string,
+          values: unknown[],
+          isStructured: boolean,
+          following?: BuiltQuery[],
+        ) => {
+          const result = query([sql, values], following);
+          return isStructured ? result : result.then(({ raw }) => raw);
+        };
       if (name === 'release' && !isOwned) return () => Promise.resolve();
       const member: unknown = Reflect.get(target, name);
       return typeof member === 'function' ? member.bind(target) : member;

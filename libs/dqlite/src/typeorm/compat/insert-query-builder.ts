@@ -10,10 +10,11 @@ import {
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../errors/index.js';
+import { sentSql } from './display-sql.js';
 import { hasReturningClause, completingResult } from './execute-hooks.js';
 import { executeWrite, writingRunner } from './autocommit.js';
 import { originalMethods } from './original-methods.js';
-import { baseOf, ownClass } from './overrides.js';
+import { baseOf, ownClass, requireHelpers } from './overrides.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../writes/insert-and-read.js';
 import { hasComputedValues } from '../writes/insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../writes/inserted-keys.js';
@@ -32,12 +33,13 @@ export class DqliteInsertQueryBuilder<Entity extends ObjectLiteral> extends ownC
   InsertQueryBuilder,
 )<Entity> {
   /** The values of each row, recorded while TypeORM builds the statement. */
-  declare protected rows: Map<ColumnMetadata, InsertedValue>[];
+  declare protected dqliteRows: Map<ColumnMetadata, InsertedValue>[];
   /** Set while another statement is built from recorded values. */
-  private recorded: readonly InsertedRow[] | undefined;
+  private dqliteRecorded: readonly InsertedRow[] | undefined;
 
   override async execute(): Promise<InsertResult> {
-    this.rows = [];
+    requireHelpers(this);
+    this.dqliteRows = [];
     if (!this.completesEntities) this.updateEntity(false);
     return executeWrite(this, () => super.execute());
   }
@@ -67,28 +69,35 @@ export class DqliteInsertQueryBuilder<Entity extends ObjectLiteral> extends ownC
   }
 
   protected override createValuesExpression(): string {
-    if (this.recorded === undefined) {
-      this.rows = this.getValueSets().map(() => new Map());
+    if (this.dqliteRecorded === undefined) {
+      this.dqliteRows = this.getValueSets().map(() => new Map());
       return super.createValuesExpression();
     }
-    const rows = this.recorded.filter(({ size }) => size > 0);
+    const rows = this.dqliteRecorded.filter(({ size }) => size > 0);
     return rows.map((row) => `(${[...row.values()].map(({ sql }) => sql).join(', ')})`).join(', ');
   }
 
   /** Builds the statement for a subset of the rows. Transformers do not run again, and no new UUID is generated. */
-  private sqlFor(rows: readonly InsertedRow[]): string {
-    if (!hasOriginalValues(baseOf(this)) || !hasOriginalBinding(this)) {
+  private queryFor(
+    rows: readonly InsertedRow[],
+    suffix: string,
+    bind: BuiltInsert['bind'],
+  ): BuiltQuery {
+    if (!hasOriginalValues(baseOf(this))) {
       throw new DqliteError('MISUSE', {
-        what: 'Replacing createValuesExpression() or getQueryAndParameters() of this insert',
+        what: 'Replacing createValuesExpression() of this insert',
         reason:
           'reading its generated values needs other statements, which would skip that method; replace getQuery() instead, or call updateEntity(false)',
       });
     }
-    this.recorded = rows;
+    this.dqliteRecorded = rows;
     try {
-      return this.getQuery();
+      // TypeORM's method would copy the parameters of all rows for each row.
+      if (hasOriginalBinding(this)) return bind(this.getQuery() + suffix);
+      const [sql, values] = sentSql(this.getQueryAndParameters());
+      return [sql + suffix, values];
     } finally {
-      this.recorded = undefined;
+      this.dqliteRecorded = undefined;
     }
   }
 
@@ -98,7 +107,7 @@ export class DqliteInsertQueryBuilder<Entity extends ObjectLiteral> extends ownC
     column: ColumnMetadata,
   ): string {
     const sql = super.createColumnValueExpression(valueSets, index, column);
-    this.rows[index]?.set(column, { sql, kind: this.kindOf(sql) });
+    this.dqliteRows[index]?.set(column, { sql, kind: this.kindOf(sql) });
     return sql;
   }
 
@@ -150,24 +159,27 @@ export class DqliteInsertQueryBuilder<Entity extends ObjectLiteral> extends ownC
 
   private describe(query: BuiltQuery, metadata: EntityMetadata): BuiltInsert {
     const parameters = this.getParameters();
+    const bind = (sql: string): BuiltQuery =>
+      this.dataSource.driver.escapeQueryWithParameters(sql, parameters);
     return {
       query,
       metadata,
       table: this.getTableName(this.getMainTableName()),
-      rows: this.rows,
-      keys: this.rows.map((row) => keyOf(row, metadata, this.conflictTarget)),
+      rows: this.dqliteRows,
+      keys: this.dqliteRows.map((row) => keyOf(row, metadata, this.conflictTarget)),
       columns: this.expressionMap.extraReturningColumns,
       hasReturning: this.hasReturning,
       hasConflictClause: this.hasConflictClause,
-      sqlFor: (rows) => this.sqlFor(rows),
-      bind: (sql) => this.dataSource.driver.escapeQueryWithParameters(sql, parameters),
+      queryFor: (rows, suffix = '') => this.queryFor(rows, suffix, bind),
+      bind,
     };
   }
 
   protected complete({ write, rows }: Inserted): QueryResult {
     // RETURNING omits ignored rows, so its rows match the entities only if the counts are equal.
-    const returned: EntityRows = write.records.length === this.rows.length ? write.records : [];
-    const all = this.rows.map((_, at) =>
+    const returned: EntityRows =
+      write.records.length === this.dqliteRows.length ? write.records : [];
+    const all = this.dqliteRows.map((_, at) =>
       returned[at] === undefined ? rows[at] : { ...returned[at], ...rows[at] },
     );
     // Discard the UUIDs that TypeORM generated, because they are not stored if the row existed.

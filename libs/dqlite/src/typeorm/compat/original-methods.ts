@@ -50,22 +50,27 @@ export function originalMethods(
       ? `getterOf.call(object, ${JSON.stringify(it)})`
       : `object[${JSON.stringify(it)}]`,
   );
-  const read = new Function('object', 'getterOf', `return [${lookups.join()}]`);
-  const hasValues = new Function(
-    'object',
-    'getterOf',
-    'values',
-    `return ${lookups.map((it, at) => `${it} === values[${at}]`).join(' && ')}`,
-  );
+  const hasValues = compile(lookups.map((it, at) => `${it} === values[${at}]`).join(' && '));
   let values: unknown[] | undefined;
   let isOriginal = false;
   return (object) => {
-    if (values && hasValues(object, getterOf, values)) return isOriginal;
-    const current: unknown[] = read(object, getterOf);
+    if (values && hasValues?.(object, getterOf, values)) return isOriginal;
+    const current = names.map((it): unknown =>
+      getters.has(it) ? getterOf.call(object, it) : Reflect.get(object, it),
+    );
     isOriginal = names.every((name, at) => isDeclared(current[at], name));
     values = current;
     return isOriginal;
   };
+}
+
+/** @returns undefined if the process forbids code generation */
+function compile(condition: string): ((...args: unknown[]) => boolean) | undefined {
+  try {
+    return new Function('object', 'getterOf', 'values', `return ${condition}`) as () => boolean;
+  } catch {
+    return undefined;
+  }
 }
 
 /**

@@ -11,6 +11,8 @@ import { type Class, originalMethods } from './original-methods.js';
 interface Layer {
   /** The prototype that the object had before. */
   readonly base: object;
+  /** The members of the overrides that TypeORM's class lacks. */
+  readonly helpers: readonly string[];
   /** Undefined if that prototype belongs to the application. */
   readonly isOriginal: ((object: object) => boolean) | undefined;
 }
@@ -21,7 +23,8 @@ const prototypes = new WeakMap<Class, WeakMap<object, object>>();
 
 /**
  * The base for a class of overrides. In that class, `super` refers to the object's own class, which is `type` or a
- * subclass. The class is never instantiated, so its fields cannot have initializers.
+ * subclass. The class is never instantiated, so its fields cannot have initializers. Their names begin with `dqlite`,
+ * because they share the object with the application's fields.
  */
 export function ownClass<Type extends Class>(type: Type): Type {
   const prototype: object = Object.create(type.prototype);
@@ -68,6 +71,23 @@ export function baseOf(object: object): object {
   return layerOf(object)?.base ?? object;
 }
 
+/** @throws DqliteError `MISUSE` if a field of the application's subclass hides a helper of the overrides */
+export function requireHelpers(object: object): void {
+  if (hasSubclass(object))
+    refuseMember(
+      object,
+      layerOf(object)?.helpers.find((name) => Object.hasOwn(object, name)),
+    );
+}
+
+function refuseMember(owner: object, name: string | undefined): void {
+  if (name === undefined) return;
+  throw new DqliteError('MISUSE', {
+    what: `The member '${name}' of ${owner.constructor.name}`,
+    reason: 'the data source adds a member of that name; rename yours',
+  });
+}
+
 export function hasSubclass(object: object): boolean {
   return !Object.hasOwn(Object.getPrototypeOf(object), LAYER) || !layerOf(object)?.isOriginal;
 }
@@ -88,18 +108,20 @@ function createPrototype(base: object, type: Class, overrides: Class, common?: C
     {},
     ...ours.toReversed().map(({ prototype }) => Object.getOwnPropertyDescriptors(prototype)),
   );
-  const hidden = Object.keys(members).find((name) => name in base && !(name in type.prototype));
-  if (hidden !== undefined) {
-    throw new DqliteError('MISUSE', {
-      what: `The member '${hidden}' of ${base.constructor.name}`,
-      reason: 'the data source adds a member of that name; rename yours',
-    });
-  }
+  const helpers = Object.keys(members).filter((name) => !(name in type.prototype));
+  refuseMember(
+    base,
+    helpers.find((name) => name in base),
+  );
   const isVisible = originalMethods([...ours, ...lineageOf(type)]);
   const overridden = Object.keys(members).filter((name) => name in type.prototype);
   const isBeneath = originalMethods(lineageOf(type), overridden);
   const isOriginal = (object: object): boolean => isVisible(object) && isBeneath(base);
-  const layer: Layer = { base, isOriginal: base === type.prototype ? isOriginal : undefined };
+  const layer: Layer = {
+    base,
+    helpers,
+    isOriginal: base === type.prototype ? isOriginal : undefined,
+  };
   return Object.create(base, { ...members, [LAYER]: { value: layer } });
 }
 

@@ -4,24 +4,39 @@
  */
 import {
   type DataSource,
+  type EntityManager,
   type EntityMetadata,
   type EntityTarget,
+  InsertQueryBuilder,
   InstanceChecker,
   type ObjectLiteral,
+  QueryBuilder,
+  SelectQueryBuilder,
+  UpdateQueryBuilder,
 } from 'typeorm';
 import type { RelationMetadata } from 'typeorm/metadata/RelationMetadata.js';
+import { registerQueryBuilders } from 'typeorm/query-builder/index.js';
+import { createsOriginalBuilders } from './finds/cached-find.js';
+import { hasOnlyOriginalMethods } from './overrides.js';
+
+/** One builder of each kind that the write of `save()` uses. */
+const samples = new WeakMap<DataSource, readonly object[]>();
+const originalFactories = new WeakMap<object, boolean>();
 
 /**
  * Adds `transaction: false` to the arguments of `save()` if that is certain to be safe. That requires a single entity,
- * and no subscriber, listener or cascade that could run other statements or cause a rollback. An explicit `transaction`
- * option wins.
+ * and no subscriber, listener, cascade or replaced method of a builder that could run other statements or cause a
+ * rollback. An explicit `transaction` option wins.
+ *
+ * @param manager the manager of the query runner that will write
  */
 export function skipTransactionIfSingleStatement(
-  dataSource: DataSource,
+  manager: EntityManager,
   args: readonly unknown[],
 ): readonly unknown[] {
   const call = parseCall(args);
-  if (!isSingleWrite(dataSource, 'save', call)) return args;
+  if (!isSingleWrite(manager.dataSource, 'save', call) || !writesWithOriginalCode(manager))
+    return args;
   const { target, entity, options } = call;
   const settings = { transaction: false, ...options };
   return target === undefined ? [entity, settings] : [target, entity, settings];
@@ -57,6 +72,23 @@ function isSingleWrite(dataSource: DataSource, method: string, { target, entity 
   return (
     isSingleStatement(metadata, entity) &&
     (method === 'save' || !metadata.relations.some(followsRemoval))
+  );
+}
+
+function writesWithOriginalCode(manager: EntityManager): boolean {
+  const create = (it: DataSource): object[] => [
+    new SelectQueryBuilder(it),
+    new InsertQueryBuilder(it),
+    new UpdateQueryBuilder(it),
+  ];
+  const isOriginal = (factory: object): boolean =>
+    `${registerQueryBuilders}`.includes(`${factory}`);
+  return (
+    createsOriginalBuilders(manager) &&
+    samples.getOrInsertComputed(manager.dataSource, create).every(hasOnlyOriginalMethods) &&
+    Object.values<object>(QueryBuilder['queryBuilderRegistry']).every((it) =>
+      originalFactories.getOrInsertComputed(it, isOriginal),
+    )
   );
 }
 

@@ -36,6 +36,10 @@ export class SqliteDataSource extends DataSource {
   }
 
   override setOptions(options: Parameters<DataSource['setOptions']>[0]): this {
+    if ('portedFrom' in options && options.portedFrom !== Reflect.get(this.options, 'portedFrom')) {
+      const reason = 'the data source has already chosen its rules; pass it to the constructor';
+      throw new DqliteError('MISUSE', { what: "Changing the option 'portedFrom'", reason });
+    }
     this.metadataBuild = undefined;
     return super.setOptions(options);
   }

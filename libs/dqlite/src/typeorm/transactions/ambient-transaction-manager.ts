@@ -17,7 +17,7 @@ import { DqliteError, errorAfterCommit } from '../../errors/index.js';
 import { hasAutocommitted } from '../compat/autocommit.js';
 import { FindingManager } from '../compat/finds/finding-manager.js';
 import { whilePersisting } from '../compat/hydrated-values.js';
-import { requireOriginal } from '../compat/original-methods.js';
+import { originalMethods, requireOriginal } from '../compat/original-methods.js';
 import { baseOf } from '../compat/overrides.js';
 import { withSaveData } from '../compat/save-data.js';
 import { disableLocalReads } from '../compat/schema-query-runner.js';
@@ -38,6 +38,12 @@ import {
 type Increment = Parameters<EntityManager['increment']>;
 
 const requireOriginalManager = requireOriginal('an entity manager', EntityManager, ['transaction']);
+const hasOriginal = {
+  save: originalMethods([EntityManager], ['save']),
+  remove: originalMethods([EntityManager], ['remove']),
+  softRemove: originalMethods([EntityManager], ['softRemove']),
+  recover: originalMethods([EntityManager], ['recover']),
+};
 
 /** Makes each transaction ambient for its callback. */
 export class AmbientTransactionManager extends FindingManager {
@@ -58,11 +64,7 @@ export class AmbientTransactionManager extends FindingManager {
     changes: DeepPartial<Entity>,
   ): Promise<Entity | undefined> {
     // TypeORM runs these queries on new query runners, whichever manager is called.
-    const { consistency } = { ...consistencyOf(this.dataSource.options), ...currentOptions() };
-    const preload = (): Promise<Entity | undefined> => super.preload(target, changes);
-    return consistency === 'local'
-      ? withSqlOptions({ consistency: 'linearizable' }, preload)
-      : preload();
+    return withoutLocalReads(this, () => super.preload(target, changes));
   }
 
   /** TypeORM writes the amount into the SQL, where a string no longer differs from a number. */
@@ -127,24 +129,31 @@ export class AmbientTransactionManager extends FindingManager {
  */
 function persist<T>(
   manager: EntityManager,
-  method: 'save' | 'remove' | 'softRemove' | 'recover',
+  method: keyof typeof hasOriginal,
   args: readonly unknown[],
 ): Promise<T> {
   const { dataSource, queryRunner } = manager;
+  const implementation = Reflect.get(baseOf(manager), method);
+  // The application's method gets the manager itself and the caller's arguments. TypeORM then creates its own runner.
+  const isOriginal = hasOriginal[method](baseOf(manager));
   const run = (): Promise<T> =>
     sharingCommit(manager, (bound) =>
       afterQueuedWrites(dataSource.driver, bound.queryRunner, () => {
         disableLocalReads(bound.queryRunner);
         const call = (given: readonly unknown[]): Promise<T> =>
           withSaveData(bound.queryRunner, given, () =>
-            Reflect.apply(Reflect.get(baseOf(manager), method), bound, given),
+            isOriginal
+              ? Reflect.apply(implementation, bound, given)
+              : withoutLocalReads(manager, () => Reflect.apply(implementation, manager, given)),
           );
         const runner = bound.queryRunner;
         const isNested = runner instanceof TransactionalQueryRunner && runner.currentLevel();
         if (isNested && needsTransaction(dataSource, method, args))
           return runner.atomically(() => call(args));
         const actual =
-          method === 'save' ? skipTransactionIfSingleStatement(dataSource, args) : args;
+          method === 'save' && isOriginal
+            ? skipTransactionIfSingleStatement(runner?.manager ?? bound, args)
+            : args;
         const saving = call(actual);
         // On the application's runner, the committed write could belong to a concurrent call.
         const own = actual === args || queryRunner ? undefined : bound.queryRunner;
@@ -161,6 +170,11 @@ function persist<T>(
       method === 'remove' ? run : () => whilePersisting(dataSource, run),
     ),
   );
+}
+
+function withoutLocalReads<T>({ dataSource }: EntityManager, work: () => T): T {
+  const { consistency } = { ...consistencyOf(dataSource.options), ...currentOptions() };
+  return consistency === 'local' ? withSqlOptions({ consistency: 'linearizable' }, work) : work();
 }
 
 /** Lets the transaction of `work` share its commit. For that, it creates the query runner that TypeORM would create. */

@@ -5,10 +5,9 @@
 import { checkRowCount } from '../../client/connection/sequence.js';
 import { errorAfterCommit } from '../../errors/index.js';
 import { type BatchInput, withIndex } from './batch-input.js';
-import { executeThrough, isBuilder } from '../compat/batched-builder.js';
+import { executeThrough, isBuilder, runsApplicationCode } from '../compat/batched-builder.js';
 import type { InterceptedQuery } from '../compat/execute-hooks.js';
 import { callsListeners, hasGeneralSubscriber } from '../compat/listeners.js';
-import { hasOnlyOriginalMethods } from '../compat/overrides.js';
 import { runPipelined } from './pipelined-batch.js';
 import type { PooledQueryRunner } from '../pooled-query-runner.js';
 import type { TransactionLevel } from '../transactions/transaction-level.js';
@@ -29,8 +28,7 @@ export function hasListeners(runner: PooledQueryRunner, inputs: readonly BatchIn
   return (
     hasGeneralSubscriber(runner.dataSource) ||
     inputs.some(
-      ({ source }) =>
-        isBuilder(source) && (callsListeners(source) || !hasOnlyOriginalMethods(source)),
+      ({ source }) => isBuilder(source) && (callsListeners(source) || runsApplicationCode(source)),
     )
   );
 }

@@ -45,8 +45,8 @@ export interface BuiltInsert {
   /** Whether the caller asked for RETURNING. */
   readonly hasReturning: boolean;
   readonly hasConflictClause: boolean;
-  /** Builds the same statement for a subset of the rows. */
-  sqlFor(rows: readonly InsertedRow[]): string;
+  /** Builds the same statement for a subset of the rows, and appends `suffix`. */
+  queryFor(rows: readonly InsertedRow[], suffix?: string): BuiltQuery;
   /** Binds the builder's parameters to a statement that uses some of them. */
   bind(sql: string): BuiltQuery;
 }
@@ -167,7 +167,7 @@ async function insertRowByRow(
   keys: readonly RowKey[],
 ): Promise<Inserted> {
   const [first = insert.query, ...following] = keys.flatMap((key, at) => [
-    keys.length === 1 ? insert.query : insert.bind(insert.sqlFor(insert.rows.slice(at, at + 1))),
+    keys.length === 1 ? insert.query : insert.queryFor(insert.rows.slice(at, at + 1)),
     selectByKeys(insert, [key]),
   ]);
   const results = await queryAll(runner, first, following);
@@ -193,7 +193,7 @@ async function insertReturning(
   const names = insert.columns.map(({ databaseName }) => quoteAlways(databaseName));
   const query = insert.hasReturning
     ? insert.query
-    : insert.bind(`${insert.sqlFor(insert.rows)} RETURNING ${names.join(', ')}`);
+    : insert.queryFor(insert.rows, ` RETURNING ${names.join(', ')}`);
   try {
     const { write, rows } = await insertAtOnce(runner, { ...insert, query }, keys);
     const returned: EntityRows = write.records.length === keys.length ? write.records : [];

@@ -6,6 +6,7 @@ import {
   QueryBuilder,
   SelectQueryBuilder,
 } from 'typeorm';
+import { Alias } from 'typeorm/query-builder/Alias.js';
 import { JoinAttribute } from 'typeorm/query-builder/JoinAttribute.js';
 import { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { RelationIdMetadataToAttributeTransformer } from 'typeorm/query-builder/relation-id/RelationIdMetadataToAttributeTransformer.js';
@@ -16,12 +17,20 @@ import { hasOriginalEscape } from '../property-names.js';
 
 /** The classes that a builder uses to write its SQL, and to decide how to read the rows. */
 const HELPERS = [
+  Alias,
   EntityMetadata,
   JoinAttribute,
   QueryExpressionMap,
   RawSqlResultsToEntityTransformer,
   RelationIdMetadataToAttributeTransformer,
 ].map((type) => ({ prototype: type.prototype, isOriginal: originalMethods([type]) }));
+/** The classes that hold a builder's state. An added accessor would replace one of their fields. */
+const STATE = [Alias, JoinAttribute, QueryExpressionMap].map((type) => ({
+  prototype: type.prototype,
+  size: Object.getOwnPropertyNames(type.prototype).filter((it) =>
+    `${type} constructor(`.includes(`${it}(`),
+  ).length,
+}));
 const hasOriginalUtilities = originalMethods([FindOptionsUtils], 'static');
 
 export function runsOnlyOriginalCode(builder: SelectQueryBuilder<ObjectLiteral>): boolean {
@@ -31,6 +40,7 @@ export function runsOnlyOriginalCode(builder: SelectQueryBuilder<ObjectLiteral>)
     hasOnlyOriginalMethods(builder) &&
     hasOriginalEscape(builder.dataSource.driver) &&
     hasOriginalUtilities(FindOptionsUtils) &&
+    STATE.every(({ prototype, size }) => Object.getOwnPropertyNames(prototype).length === size) &&
     HELPERS.every(({ prototype, isOriginal }) => isOriginal(prototype))
   );
 }

@@ -15,11 +15,7 @@ import { mainAliasOf, singleRowOrder, singleRowQuery, withChanges } from './sing
 export class RecordedFind {
   /** What TypeORM's hydrator derives from the selections. It fills these maps on first use. */
   private readonly hydratorCaches = { aliasCache: new Map(), columnsCache: new Map() };
-  private readonly tables: readonly {
-    metadata: EntityMetadata;
-    path: string;
-    selected: boolean[];
-  }[];
+  private readonly tables: readonly { metadata: EntityMetadata; settings: unknown[] }[];
 
   /** @param sql has named parameters */
   private constructor(
@@ -27,11 +23,7 @@ export class RecordedFind {
     private readonly map: QueryExpressionMap,
     private readonly dataSource: DataSource,
   ) {
-    this.tables = map.aliases.map(({ metadata }) => ({
-      metadata,
-      path: metadata.tablePath,
-      selected: metadata.columns.map(({ isSelect }) => isSelect),
-    }));
+    this.tables = map.aliases.map(({ metadata }) => ({ metadata, settings: settingsOf(metadata) }));
     // The hydrator reads these for every row, and their getters parse a string each time.
     for (const join of map.joinAttributes) {
       for (const name of ['parentAlias', 'relationPropertyPath'] as const)
@@ -61,12 +53,9 @@ export class RecordedFind {
     );
   }
 
-  /** Some applications choose a table, or show a hidden column, at run time by changing the entity's metadata. */
   get isCurrent(): boolean {
-    return this.tables.every(
-      ({ metadata, path, selected }) =>
-        metadata.tablePath === path &&
-        metadata.columns.every(({ isSelect }, at) => isSelect === selected[at]),
+    return this.tables.every(({ metadata, settings }) =>
+      settingsOf(metadata).every((it, at) => it === settings[at]),
     );
   }
 
@@ -94,4 +83,11 @@ export class RecordedFind {
     await runner.broadcaster.broadcast('Load', alias.metadata, entities);
     return entities;
   }
+}
+
+/** The metadata that some applications change at run time, for example to choose a table or to show a hidden column. */
+function settingsOf({ tablePath, orderBy, deleteDateColumn, columns }: EntityMetadata): unknown[] {
+  const settings: unknown[] = [tablePath, orderBy && JSON.stringify(orderBy), deleteDateColumn];
+  for (const { isSelect, databaseName } of columns) settings.push(isSelect && databaseName);
+  return settings;
 }

@@ -25,7 +25,7 @@ import { toQueryFailedError } from '../query-events.js';
 import type { Upsert } from '../../writes/upserts.js';
 
 abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsertQueryBuilder<E> {
-  private written: QueryResult | undefined;
+  private dqliteWritten: QueryResult | undefined;
 
   protected abstract withConflictClause(insert: string, upsert: Upsert): string;
   /** Whether the database generates the id although the application has passed `value`. */
@@ -34,17 +34,17 @@ abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsert
   protected abstract toDriverResult(written: QueryResult, raw: unknown): unknown;
 
   override async execute(): Promise<InsertResult> {
-    this.written = undefined;
+    this.dqliteWritten = undefined;
     const result = await super.execute();
-    if (this.written) result.raw = this.toDriverResult(this.written, result.raw);
+    if (this.dqliteWritten) result.raw = this.toDriverResult(this.dqliteWritten, result.raw);
     return result;
   }
 
   protected override obtainQueryRunner(): QueryRunner {
     const runner = super.obtainQueryRunner();
     return interceptQuery(runner, runner !== this.queryRunner, async (insert) => {
-      this.written = await this.send(runner, insert);
-      return this.written;
+      this.dqliteWritten = await this.send(runner, insert);
+      return this.dqliteWritten;
     });
   }
 
@@ -88,7 +88,7 @@ abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsert
       column.generationStrategy === 'increment' &&
       this.discardsId(column, column.getEntityValue(valueSets[index] ?? {}));
     if (!isDiscarded) return super.createColumnValueExpression(valueSets, index, column);
-    this.rows[index]?.set(column, { sql: 'NULL', kind: 'null' });
+    this.dqliteRows[index]?.set(column, { sql: 'NULL', kind: 'null' });
     return 'NULL';
   }
 
@@ -98,7 +98,7 @@ abstract class PortedInsertBuilder<E extends ObjectLiteral> extends DqliteInsert
   }
 
   protected override get conflictTarget(): readonly string[] | undefined {
-    return this.upsert || (this.hasConflictClause && this.rows.length > 1) ? [] : undefined;
+    return this.upsert || (this.hasConflictClause && this.dqliteRows.length > 1) ? [] : undefined;
   }
 
   protected get upsert(): Upsert | undefined {
@@ -163,7 +163,7 @@ export class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsert
       return super.complete({ write, rows: rows.length === 0 ? write.records : rows });
     }
     // Generated keys alone are not read back, but `raw` has them in the driver's form.
-    const withKeys = this.rows.map((row, at) => {
+    const withKeys = this.dqliteRows.map((row, at) => {
       const stored = { ...rows[at] };
       for (const [column, value] of row) {
         const { databaseName: name, generationStrategy: strategy } = column;
@@ -187,7 +187,7 @@ export class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsert
     const target = conflictColumns(upsert, entity).map((it) =>
       entity?.findColumnWithDatabaseName(it),
     );
-    const keys = this.rows
+    const keys = this.dqliteRows
       .map((row) => target.map((column) => this.comparable(column, column && row.get(column))))
       .filter((key) => key.length > 0 && !key.includes(undefined))
       .map((key) => JSON.stringify(key));
@@ -211,7 +211,7 @@ export class PostgresInsertBuilder<E extends ObjectLiteral> extends PortedInsert
 
 export class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBuilder<E> {
   /** The rows that were read back, without those that were ignored. */
-  private stored: ObjectLiteral[] | undefined;
+  private dqliteStored: ObjectLiteral[] | undefined;
 
   protected withConflictClause(insert: string, upsert: Upsert): string {
     return `${insert} ${mysqlConflictClause(upsert, this.entity)}`;
@@ -224,14 +224,17 @@ export class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBui
   protected override complete(inserted: Inserted): QueryResult {
     const { write, rows } = inserted;
     const { locallyGenerated } = this.expressionMap;
-    this.stored = rows.length === 0 ? write.records : rows.filter((row) => row !== undefined);
+    this.dqliteStored = rows.length === 0 ? write.records : rows.filter((row) => row !== undefined);
     const result = super.complete(inserted);
     // If some rows were ignored, the others cannot be matched to their entities, which still need their UUIDs.
     if (!this.mayUpdate) this.expressionMap.locallyGenerated = locallyGenerated;
     return result;
   }
 
-  protected toDriverResult({ affected = this.rows.length }: QueryResult, raw: unknown): unknown {
+  protected toDriverResult(
+    { affected = this.dqliteRows.length }: QueryResult,
+    raw: unknown,
+  ): unknown {
     // Only MariaDB has RETURNING.
     if (this.hasReturning && Array.isArray(raw)) return raw;
     // Omit the count if a row may have been updated, because MySQL counts such a row twice.
@@ -245,7 +248,7 @@ export class MysqlInsertBuilder<E extends ObjectLiteral> extends PortedInsertBui
 
   /** The first id that was generated, or else the last one that was written. Undefined if that is unknown. */
   private insertId(affected: number, lastRowid: unknown): unknown {
-    const { entity, rows, stored = [], mayUpdate } = this;
+    const { entity, dqliteRows: rows, dqliteStored: stored = [], mayUpdate } = this;
     const id = entity?.primaryColumns.find((it) => it.generationStrategy === 'increment');
     if (affected === 0 || (entity && id === undefined)) return 0;
     if (mayUpdate && affected > 1) return undefined;

@@ -12,6 +12,7 @@
 import { SLOW_MS } from '../../../client/batching/slow-statements.js';
 import { Deadline } from '../../../client/deadline.js';
 import type { SqlBatchStatement, SqlStatement } from '../../../client/index.js';
+import type { QueryOrigins } from '../../../sql/rewrites/query-channel.js';
 import { classify } from '../../../sql/statement.js';
 import type {
   SqlBatchOptions,
@@ -53,6 +54,8 @@ export class OptimisticConnection implements SqlConnection {
   readonly #unawaitedReads: SqlBatchStatement[] = [];
   /** The error of a read can depend on the data too, and the callback may catch it. */
   readonly #failedReads: SqlStatement[] = [];
+  /** Those of the recorded reads, if the diagnostics channel has a subscriber. */
+  readonly #origins: QueryOrigins = [];
   readonly #running = new Set<Promise<unknown>>();
   #bytes = 0;
   #isChecked = false;
@@ -147,6 +150,7 @@ export class OptimisticConnection implements SqlConnection {
       const expectRows = result.rows.map((row) => row.map(this.#keep));
       const reads = this.isAfterCallback ? this.#unawaitedReads : this.#reads;
       reads.push({ ...read, expectRows });
+      this.#origins.push(...(options.origins ?? []));
       const isSlow = performance.now() - startedAt >= SLOW_MS;
       this.needsLock ||= isSlow || reads.length > MAX_READS || this.#bytes > MAX_BYTES;
       return result;
@@ -223,9 +227,10 @@ export class OptimisticConnection implements SqlConnection {
     statements: readonly SqlBatchStatement[] = [],
   ): Promise<readonly SqlResult[]> {
     const batch = [...reads, ...statements];
+    const origins = [...this.#origins, ...(options.origins ?? [])];
+    const all = { ...options, asStored: true, ...(origins.length > 0 && { origins }) };
     try {
-      const results =
-        batch.length === 0 ? [] : await executor.batch(batch, { ...options, asStored: true });
+      const results = batch.length === 0 ? [] : await executor.batch(batch, all);
       this.#isChecked = true;
       return results;
     } catch (error) {
