@@ -127,9 +127,7 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
       await insert('b');
     };
     let booking: Promise<void> | undefined;
-    await rolledBack(() =>
-      Promise.all([(booking = book()), written.promise.then(turn).then(decline)]),
-    );
+    await rolledBack(() => Promise.all([(booking = book()), written.promise.then(decline)]));
     await expect(booking).rejects.toThrow(REJECTED);
     expect(await names()).toEqual([]);
   });
@@ -145,6 +143,23 @@ describe.each(ENGINES)('after a rollback on $name', (engine) => {
       booking = first.then(() => ended.promise).then(() => insert('b'));
       return Promise.all([first, sibling(first)]);
     });
+    await expect(booking).rejects.toThrow(REJECTED);
+  });
+
+  it.each<[string, (booking: Promise<void>, written: Promise<void>) => Promise<unknown>]>([
+    ['right after its first write', (_, written) => written],
+    ['after a write of its own', (_, written) => written.then(() => insert('c'))],
+    ['after a race', (booking, written) => Promise.race([booking, written.then(turn)])],
+  ])('rejects an idle function if the callback fails %s', async (_, wait) => {
+    const written = Promise.withResolvers<void>();
+    const book = async (): Promise<void> => {
+      await insert('a');
+      written.resolve();
+      await ended.promise;
+      await insert('b');
+    };
+    let booking: Promise<void> | undefined;
+    await rolledBack(() => wait((booking = book()), written.promise));
     await expect(booking).rejects.toThrow(REJECTED);
   });
 

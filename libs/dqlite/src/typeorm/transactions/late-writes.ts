@@ -8,7 +8,8 @@
  *
  * A shared queue or a loop can inherit a task too, so a task is exempt if its callback has evidently awaited its writes.
  * A _step_ is one statement, or one operation such as `save()`. From the first write on, the steps must not overlap, and
- * the next step or the end of the callback must follow each in the same turn of the event loop.
+ * the next step or the end of the callback must follow each in the same turn of the event loop. A transaction's callback
+ * must also be in the chain of functions that await each write.
  */
 import {
   AsyncLocalStorage,
@@ -19,6 +20,12 @@ import {
 import { DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 import { AsyncScopes } from '../async-scopes.js';
+import {
+  type AwaitChain,
+  awaitWithMarker,
+  captureAwaitChain,
+  reachesMarker,
+} from '../../compat/node/await-chains.js';
 
 /** The part of a `TransactionLevel` that tasks need. */
 interface Level {
@@ -32,11 +39,15 @@ interface Task {
   readonly scope: {
     readonly runner: { readonly driver: object };
     readonly level: Level | undefined;
+    readonly isSubscriber?: boolean;
   };
   /** The task that has set the timer. It may be awaiting the timer's writes, so they count as its own. */
   readonly origin?: Task;
-  /** Reset at the end of a callback that has awaited its writes. */
-  hasWritten: boolean;
+  writes: number;
+  /** The functions that were waiting for each step that has written. */
+  readonly chains: AwaitChain[];
+  /** Set at the end of a callback whose steps were regular, and reset by a later write. */
+  mayBeExempt?: boolean;
   runningSteps: number;
   /** The turn in which the latest step ended. */
   lastTurn?: number;
@@ -45,6 +56,9 @@ interface Task {
   /** On the clock of `performance.now()`. Set by the first rejection. */
   rejectsUntil?: number;
 }
+
+/** A task with more writes is not exempt, which limits the memory of a long transaction. */
+const MAX_CHAINS = 32;
 
 /** The caller's tasks: one for each enclosing transaction that is open, or whose rollback still rejects writes. */
 const tasks = new AsyncLocalStorage<readonly Task[]>();
@@ -67,12 +81,12 @@ export function runAsTask<T>(
 ): T {
   if (scope.level === undefined) return fn();
   const outer = currentTasks().filter((task) => isOpen(task) || rejectsWrites(task));
-  const task: Task = { scope, hasWritten: false, runningSteps: 0 };
-  const result = tasks.run([...outer, task], fn);
+  const task: Task = { scope, writes: 0, runningSteps: 0, chains: [] };
+  const returned = tasks.run([...outer, task], fn);
+  const result = returned instanceof Promise ? (awaitWithMarker(returned) as T) : returned;
   const results = [result, ...otherResults()].filter((it) => it instanceof Promise);
   const end = (): void => {
-    if (!task.isIrregular && task.runningSteps === 0 && task.lastTurn === turn)
-      task.hasWritten = false;
+    task.mayBeExempt = !task.isIrregular && task.runningSteps === 0 && task.lastTurn === turn;
   };
   if (results.length > 0) void Promise.allSettled(results).then(end);
   return result;
@@ -82,13 +96,18 @@ export function runAsTask<T>(
 export function runAsStep<T>(driver: object, operation: () => Promise<T>): Promise<T> {
   const task = currentTasks().findLast((it) => it.scope.runner.driver === driver && isOpen(it));
   if (task === undefined || steps.get() === task) return operation();
-  task.isIrregular ||= task.hasWritten && task.lastTurn !== turn;
+  task.isIrregular ||= task.writes > 0 && task.lastTurn !== turn;
+  const { writes } = task;
   const result = steps.run(task, operation);
   task.runningSteps += 1;
   return result.finally(() => {
     task.runningSteps -= 1;
-    task.isIrregular ||= task.hasWritten && task.runningSteps > 0;
+    task.isIrregular ||=
+      task.writes > 0 && (task.runningSteps > 0 || task.chains.length >= MAX_CHAINS);
     task.lastTurn = turn;
+    // The promises of a subscriber have several consumers, so its chains never reach the marker.
+    if (task.writes > writes && !task.isIrregular && !task.scope.isSubscriber)
+      task.chains.push(captureAwaitChain());
   });
 }
 
@@ -112,8 +131,10 @@ export function admitWrite(driver: object, level: Level | undefined, periodMs: n
       });
     }
     if (level?.isWithin(task.scope.level?.effective) !== true) continue;
-    task.hasWritten = true;
-    if (task.origin) Object.assign(task.origin, { hasWritten: true, isIrregular: true });
+    task.writes += 1;
+    task.mayBeExempt = false;
+    if (task.origin)
+      Object.assign(task.origin, { writes: 1, isIrregular: true, mayBeExempt: false });
   }
 }
 
@@ -121,8 +142,9 @@ function isOpen({ scope }: Task): boolean {
   return scope.level?.effective.hasEnded === false;
 }
 
-function rejectsWrites({ scope, hasWritten, rejectsUntil }: Task): boolean {
-  if (!hasWritten || scope.level?.effective.isUndone !== true) return false;
+function rejectsWrites({ scope, writes, mayBeExempt, chains, rejectsUntil }: Task): boolean {
+  if (writes === 0 || scope.level?.effective.isUndone !== true) return false;
+  if (mayBeExempt && chains.every(reachesMarker)) return false;
   return rejectsUntil === undefined || performance.now() < rejectsUntil;
 }
 
@@ -140,8 +162,9 @@ const hook = createHook({
       inherited.filter(isOpen).map((task) => ({
         scope: task.scope,
         origin: task.origin ?? task,
-        hasWritten: false,
+        writes: 0,
         runningSteps: 0,
+        chains: [],
       })),
     );
   },
