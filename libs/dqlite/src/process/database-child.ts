@@ -13,30 +13,20 @@ import { DqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { CrashOutput } from './crash-output.js';
-import { deserializeError } from './serialized-error.js';
 import {
+  deserializeError,
   parseFromChild,
   TRANSACTION_STATE,
+  type ChildRequest,
   type Results,
   type StorageEvent,
   type ToChild,
 } from './messages.js';
 import { SocketQueue } from './socket-queue.js';
 
-/** What a response carries, depending on the request. */
-interface Result extends Results {
-  readonly socket?: Socket | undefined;
-}
-
+/** A response, and the socket that came with it. */
+type Result = Results & { readonly socket?: Socket | undefined };
 type Settle = (outcome: Error | Result) => void;
-
-type Request = Extract<ToChild, { readonly request: number }>;
-/** A request that has no ID yet. */
-export type ChildRequest = Request extends infer R
-  ? R extends Request
-    ? Omit<R, 'request'>
-    : never
-  : never;
 
 /** The timeouts for a graceful stop, for the exit that follows, and for reading the rest of stderr. */
 const STOP_MS = 20_000;
@@ -162,13 +152,32 @@ export class DatabaseChild {
    *
    * @throws DqliteError the child's error, `NODE_CRASHED` if the child exits first, or `ABORTED` if `signal` aborts
    */
-  request(request: ChildRequest, signal: AbortSignal): Promise<Results> {
-    return this.#request(request, signal);
+  request(message: ChildRequest, signal: AbortSignal): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const request = this.#nextRequest++;
+      const onAbort = () => {
+        const what = `The request '${message.type}' to the database process`;
+        settle(new DqliteError('ABORTED', { what }, { cause: signal.reason }));
+      };
+      const settle: Settle = (outcome) => {
+        this.#pending.delete(request);
+        removeAbortHandler(signal, onAbort);
+        if (outcome instanceof Error) reject(outcome);
+        else resolve(outcome);
+      };
+      this.#pending.set(request, settle);
+      addAbortHandler(signal, onAbort);
+      if (signal.aborted) {
+        onAbort();
+      } else if (!this.#send({ ...message, request })) {
+        settle(new DqliteError('NODE_CRASHED', { reason: 'it has already exited' }));
+      }
+    });
   }
 
   /** Returns a socket that is connected directly to the node. Its data bypasses the child's event loop. */
   async dial(signal: AbortSignal): Promise<Socket> {
-    const { socket } = await this.#request({ type: 'dial' }, signal);
+    const { socket } = await this.request({ type: 'dial' }, signal);
     if (socket === undefined) {
       throw new DqliteError('CONNECTION_LOST', {
         address: 'the local node',
@@ -177,12 +186,6 @@ export class DatabaseChild {
     }
     socket.on('error', () => socket.destroy());
     return socket;
-  }
-
-  /** Returns the index of the first committed entry that the leader has not applied; 0 if there is none. */
-  async waitingIndex(signal: AbortSignal): Promise<bigint> {
-    const { index = 0n } = await this.#request({ type: 'waiting-index' }, signal);
-    return index;
   }
 
   /**
@@ -216,29 +219,6 @@ export class DatabaseChild {
     const timer = setTimeout(() => this.#process.kill('SIGKILL'), EXIT_MS);
     await this.exited;
     clearTimeout(timer);
-  }
-
-  #request(message: ChildRequest, signal: AbortSignal): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const request = this.#nextRequest++;
-      const onAbort = () => {
-        const what = `The request '${message.type}' to the database process`;
-        settle(new DqliteError('ABORTED', { what }, { cause: signal.reason }));
-      };
-      const settle: Settle = (outcome) => {
-        this.#pending.delete(request);
-        removeAbortHandler(signal, onAbort);
-        if (outcome instanceof Error) reject(outcome);
-        else resolve(outcome);
-      };
-      this.#pending.set(request, settle);
-      addAbortHandler(signal, onAbort);
-      if (signal.aborted) {
-        onAbort();
-      } else if (!this.#send({ ...message, request })) {
-        settle(new DqliteError('NODE_CRASHED', { reason: 'it has already exited' }));
-      }
-    });
   }
 
   #sendSocket(socket: Socket, head: Buffer, done: () => void): void {

@@ -81,8 +81,8 @@ interface Run {
   options: NodeStartOptions;
   readonly stopping: AbortController;
   readonly backoff: Backoff;
-  child: DatabaseChild | undefined;
-  stallWatch: StallWatch | undefined;
+  child?: DatabaseChild | undefined;
+  stallWatch?: StallWatch | undefined;
   /** From `performance.now()`, which changes of the system clock do not affect. */
   startedAt: number;
   /** Settles when no launch is in progress. */
@@ -105,9 +105,8 @@ export class DqliteProcess implements NodeHost {
   #run: Run | undefined;
   #stopped: Promise<void> = Promise.resolve();
   #stallRestarts = 0;
-  /** From `performance.now()`. */
-  #lastStallAt: number | undefined;
-  #lastStallCause: StallCause | undefined;
+  /** `at` is from `performance.now()`. */
+  #lastStall: { readonly at: number; readonly cause: StallCause } | undefined;
 
   constructor({
     watch = DEFAULT_WATCH,
@@ -129,14 +128,14 @@ export class DqliteProcess implements NodeHost {
   }
 
   get stalls(): StallReport {
-    const at = this.#lastStallAt;
+    const { at, cause } = this.#lastStall ?? {};
     return {
       unresponsiveMs: this.#run?.stallWatch?.unresponsiveMs ?? 0,
       notApplyingMs: this.#run?.stallWatch?.notApplyingMs ?? 0,
       timeoutMs: this.#stallTimeoutMs,
       restarts: this.#stallRestarts,
       msSinceRestart: at === undefined ? undefined : performance.now() - at,
-      lastCause: this.#lastStallCause,
+      lastCause: cause,
     };
   }
 
@@ -151,8 +150,6 @@ export class DqliteProcess implements NodeHost {
       options,
       stopping: new AbortController(),
       backoff: new Backoff(),
-      child: undefined,
-      stallWatch: undefined,
       startedAt: 0,
       launching: Promise.resolve(),
     };
@@ -162,7 +159,9 @@ export class DqliteProcess implements NodeHost {
     addAbortHandler(signal, cancel);
     if (signal?.aborted === true) cancel();
     try {
-      await this.#launch(run);
+      const launch = this.#launch(run);
+      run.launching = launch.catch(() => undefined);
+      await launch;
     } catch (error) {
       if (this.#run === run) this.#run = undefined;
       if (this.status === 'starting') this.#report.set('failed', toError(error));
@@ -199,11 +198,8 @@ export class DqliteProcess implements NodeHost {
 
   acceptRaw(socket: Socket, head: Buffer): void {
     const child = this.status === 'running' ? this.#run?.child : undefined;
-    if (child === undefined) {
-      socket.destroy();
-      return;
-    }
-    child.sendSocket(socket, head);
+    if (child === undefined) socket.destroy();
+    else child.sendSocket(socket, head);
   }
 
   acceptStream(stream: Duplex, peerCertificate: string): void {
@@ -216,10 +212,8 @@ export class DqliteProcess implements NodeHost {
     if (run === undefined || run.options.transport.kind !== 'tunnel') return;
     // Store the new trust list, so that a restarted child gets it too.
     run.options = { ...run.options, transport: { kind: 'tunnel', ...trust } };
-    const child = run.child;
-    if (child === undefined) return;
     try {
-      await child.request({ type: 'trust', trust }, timeLimit(TRUST_MS));
+      await run.child?.request({ type: 'trust', trust }, timeLimit(TRUST_MS));
     } catch (error) {
       if (!isDqliteError(error, 'NODE_CRASHED')) throw error;
     }
@@ -285,21 +279,15 @@ export class DqliteProcess implements NodeHost {
     return this.#report.listen(listener);
   }
 
-  #launch(run: Run): Promise<void> {
-    const launch = this.#launchOnce(run);
-    run.launching = launch.catch(() => undefined);
-    return launch;
-  }
-
   async #replace(run: Run, child: DatabaseChild, signal: AbortSignal): Promise<void> {
     await this.#streams.drain();
     await child.close(signal);
     await this.#suspension.waitForEnd(signal);
-    await this.#launchOnce(run, signal);
+    await this.#launch(run, signal);
   }
 
   /** The process and its supervision outlive the caller that starts or restarts it. */
-  #launchOnce(run: Run, signal = run.stopping.signal): Promise<void> {
+  #launch(run: Run, signal = run.stopping.signal): Promise<void> {
     return inRootContext(() => this.#spawn(run, signal));
   }
 
@@ -328,12 +316,12 @@ export class DqliteProcess implements NodeHost {
     const timeoutMs = this.#stallTimeoutMs;
     return new StallWatch({
       dial: (signal) => this.dialLocal(signal),
-      waitingIndex: (signal) => child.waitingIndex(signal),
+      waitingIndex: async (signal) =>
+        (await child.request({ type: 'waiting-index' }, signal)).index ?? 0n,
       timeoutMs,
       onStalled: (cause) => {
         this.#stallRestarts += 1;
-        this.#lastStallAt = performance.now();
-        this.#lastStallCause = cause;
+        this.#lastStall = { at: performance.now(), cause };
         const failure = cause === 'unresponsive' ? 'responded' : 'applied a committed entry';
         child.kill(`it was killed because it had not ${failure} for ${timeoutMs} ms`);
       },
@@ -384,7 +372,7 @@ export class DqliteProcess implements NodeHost {
           await sleep(run.backoff.next(ranMs), { signal });
         }
         await this.#suspension.waitForEnd(signal);
-        await this.#launchOnce(run);
+        await this.#launch(run);
         return;
       } catch (error) {
         if (signal.aborted) return;
@@ -406,8 +394,7 @@ export class DqliteProcess implements NodeHost {
     run.stopping.abort();
     await run.launching;
     await this.#streams.drain();
-    const child = run.child;
-    await child?.close(signal);
+    await run.child?.close(signal);
     this.#run = undefined;
     this.#report.set('stopped');
   }

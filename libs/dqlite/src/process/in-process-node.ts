@@ -25,7 +25,9 @@ export class InProcessNode implements NodeHost {
     if (this.status !== 'stopped' && this.status !== 'failed') {
       throw new DqliteError('NODE_STATE', { action: 'start it', state: this.status });
     }
-    if (signal?.aborted === true) throw aborted(signal);
+    if (signal?.aborted === true) {
+      throw new DqliteError('ABORTED', { what: 'Starting the node' }, { cause: signal.reason });
+    }
     this.#report.set('starting');
     try {
       this.#streams.setTrust(options.transport.kind === 'tunnel' ? options.transport : undefined);
@@ -69,8 +71,4 @@ export class InProcessNode implements NodeHost {
   onStatus(listener: (status: NodeStatus, reason?: Error) => void): () => void {
     return this.#report.listen(listener);
   }
-}
-
-function aborted(signal: AbortSignal): DqliteError {
-  return new DqliteError('ABORTED', { what: 'Starting the node' }, { cause: signal.reason });
 }

@@ -9,15 +9,15 @@ import { findDamagedFiles } from '../native/log-check/log-check.js';
 import { endLostPeers } from '../native/lost-peers.js';
 import { exitOnStorageError, reserveTables } from '../native/native-storage.js';
 import { repeat, setTimeout } from '../timers.js';
-import { serializeError } from './serialized-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
-import { DiskWatch } from './disk-watch.js';
+import { watchDisk } from './disk-watch.js';
 import {
   parseToChild,
+  serializeError,
   TRANSACTION_STATE,
+  type ChildRequest,
   type FromChild,
   type Results,
-  type StorageEvent,
   type ToChild,
 } from './messages.js';
 import { NodeRunner } from './node-runner.js';
@@ -35,7 +35,7 @@ let isReportingCrashes = false;
 
 const runner = new NodeRunner();
 let guard: DeadMansSwitch | undefined;
-let diskWatch: DiskWatch | undefined;
+let stopDiskWatch: (() => void) | undefined;
 
 function send(message: FromChild, socket?: Socket): void {
   if (!process.connected) {
@@ -45,32 +45,12 @@ function send(message: FromChild, socket?: Socket): void {
   process.send?.(message, socket, undefined, () => socket?.destroy());
 }
 
-async function respond(request: number, act: () => Promise<void> | Results | void): Promise<void> {
-  try {
-    send({ type: 'done', request, ...(await act()) });
-  } catch (error) {
-    send({ type: 'failed', request, ...serializeError(error) });
-  }
-}
-
 /** Not called at startup, because a failure to load the library must be the response to a request. */
 function reportCrashes(): void {
   if (isReportingCrashes) return;
   findLibrary().reportCrashes();
   exitOnStorageError();
   isReportingCrashes = true;
-}
-
-function watchDisk(directory: string): void {
-  const { storage } = runner;
-  const report = (event: StorageEvent): void => send({ type: 'storage', ...event });
-  for (const detail of storage.droppedFiles) report({ kind: 'replaced', detail });
-  diskWatch = new DiskWatch({
-    directory,
-    unreadableSnapshot: () => storage.unreadableSnapshot,
-    writeProgress: () => storage.writeProgress,
-    report,
-  });
 }
 
 function checkFiles(directory: string): Results {
@@ -82,74 +62,62 @@ function checkFiles(directory: string): Results {
   return { damage: findDamagedFiles(directory) };
 }
 
-async function handle(message: ToChild, socket: Socket | undefined): Promise<void> {
-  switch (message.type) {
+async function start(request: Extract<ChildRequest, { type: 'start' }>): Promise<void> {
+  reportCrashes();
+  reserveTables(request.reservedTables, request.reservedUpdates);
+  await runner.start(request.options);
+  stopDiskWatch = watchDisk(request.options.directory, runner.storage, (event) =>
+    send({ type: 'storage', ...event }),
+  );
+  guard = new DeadMansSwitch(request.watch, {
+    ping: () => send({ type: 'ping' }),
+    onSilent: (resumed) => runner.giveUpLeadership(resumed).catch(() => undefined),
+  });
+}
+
+function stop(): Promise<void> {
+  guard?.close();
+  stopDiskWatch?.();
+  return runner.stop();
+}
+
+function perform(request: Exclude<ChildRequest, { type: 'dial' }>): Promise<void> | Results | void {
+  switch (request.type) {
     case 'start':
-      await respond(message.request, async () => {
-        reportCrashes();
-        reserveTables(message.reservedTables, message.reservedUpdates);
-        await runner.start(message.options);
-        watchDisk(message.options.directory);
-        guard = new DeadMansSwitch(message.watch, {
-          ping: () => send({ type: 'ping' }),
-          onSilent: (resumed) => runner.giveUpLeadership(resumed).catch(() => undefined),
-        });
-      });
-      break;
+      return start(request);
     case 'stop':
-      guard?.close();
-      diskWatch?.close();
-      await respond(message.request, () => runner.stop());
-      break;
+      return stop();
     case 'recover':
-      await respond(message.request, () => {
-        reportCrashes();
-        runner.recover(message.directory, message.members);
-      });
-      break;
+      reportCrashes();
+      return runner.recover(request.directory, request.members);
     case 'trust':
-      await respond(message.request, () => runner.updateTrust(message.trust));
-      break;
+      return runner.updateTrust(request.trust);
     case 'catch-up':
-      await respond(message.request, () => runner.waitForCatchUp());
-      break;
+      return runner.waitForCatchUp();
     case 'check-files':
-      await respond(message.request, () => checkFiles(message.directory));
-      break;
+      return checkFiles(request.directory);
     case 'set-memory':
-      await respond(message.request, () =>
-        runner.storage.setMemory(message.bytes, message.allocatable),
-      );
-      break;
+      return runner.storage.setMemory(request.bytes, request.allocatable);
     case 'set-capacity':
-      await respond(message.request, () => runner.storage.setCapacity(message.bytes));
-      break;
+      return runner.storage.setCapacity(request.bytes);
     case 'rewrite-files':
-      await respond(message.request, () => runner.storage.rewriteFiles());
-      break;
+      return runner.storage.rewriteFiles();
     case 'expect-marker':
-      await respond(message.request, () => runner.storage.expectMarker(message.marker));
-      break;
+      return runner.storage.expectMarker(request.marker);
     case 'hash':
-      await respond(message.request, () => ({ hash: runner.storage.readHash(message.marker) }));
-      break;
-    case 'dial':
-      try {
-        send({ type: 'done', request: message.request }, runner.connectToNode());
-      } catch (error) {
-        send({ type: 'failed', request: message.request, ...serializeError(error) });
-      }
-      break;
+      return { hash: runner.storage.readHash(request.marker) };
     case 'waiting-index':
-      await respond(message.request, () => ({ index: runner.waitingIndex }));
-      break;
-    case 'accept':
-      if (socket !== undefined) runner.acceptRaw(socket, Buffer.from(message.head));
-      break;
-    case 'pong':
-      guard?.recordPong();
-      runner.recordResponse();
-      break;
+      return { index: runner.waitingIndex };
+  }
+}
+
+async function respond(message: Extract<ToChild, { request: number }>): Promise<void> {
+  const { request } = message;
+  try {
+    if (message.type === 'dial') send({ type: 'done', request }, runner.connectToNode());
+    else send({ type: 'done', request, ...(await perform(message)) });
+  } catch (error) {
+    send({ type: 'failed', request, ...serializeError(error) });
   }
 }
 
@@ -157,10 +125,8 @@ async function exitWithParent(): Promise<void> {
   if (isExiting) return;
   isExiting = true;
   stopWatching();
-  guard?.close();
-  diskWatch?.close();
   setTimeout(() => process.kill(process.pid, 'SIGKILL'), ORPHAN_STOP_MS).unref();
-  await runner.stop();
+  await stop();
   process.exit(0);
 }
 
@@ -174,7 +140,13 @@ process.title = 'microcluster-database';
 endLostPeers();
 
 process.on('message', (value: unknown, socket: unknown) => {
-  void handle(parseToChild(value, 'message'), socket instanceof Socket ? socket : undefined);
+  const message = parseToChild(value, 'message');
+  if (message.type === 'accept') {
+    if (socket instanceof Socket) runner.acceptRaw(socket, Buffer.from(message.head));
+  } else if (message.type === 'pong') {
+    guard?.recordPong();
+    runner.recordResponse();
+  } else void respond(message);
 });
 process.on('disconnect', () => void exitWithParent());
 // Poll too, because Node defers 'disconnect' while it is receiving a message, and may then never emit it.

@@ -1,4 +1,11 @@
 /** The messages of the IPC channel between the application and its database process, and their parsers. */
+import {
+  DQLITE_ERRORS,
+  type DqliteErrorCode,
+  errorMessage,
+  isDqliteError,
+} from '../errors/index.js';
+import { damageOf } from '../native/damage.js';
 import type { DataHash } from '../native/native-storage.js';
 import type { NodeStartOptions, NodeTransport, TlsIdentity, TunnelTrust } from '../node-host.js';
 import type { NodeInfo } from '../values.js';
@@ -14,8 +21,8 @@ import {
   string,
   stringMap,
   union,
+  type Parser,
 } from './parse.js';
-import type { SerializedError } from './serialized-error.js';
 
 /** The timing of the child's checks on its parent, in milliseconds. */
 export interface ParentWatch {
@@ -25,6 +32,7 @@ export interface ParentWatch {
   readonly transactionSilenceMs?: number;
 }
 
+const BRAND = Symbol.for('@microcluster/dqlite/error');
 const STORAGE_EVENTS = ['working', 'hung', 'failed', 'replaced'] as const;
 
 /** A write has completed in time, does not complete, or has failed; or the node has replaced a damaged file. */
@@ -40,46 +48,19 @@ export interface Results {
   readonly index?: bigint;
 }
 
-export type ResourceLimit =
-  | { readonly type: 'set-capacity'; readonly bytes: number }
-  | { readonly type: 'set-memory'; readonly bytes: number; readonly allocatable: number };
-
-/** Messages from the application. Those with a `request` ID get a response. */
-export type ToChild =
-  | {
-      readonly type: 'start';
-      readonly request: number;
-      readonly options: NodeStartOptions;
-      readonly watch: ParentWatch;
-      readonly reservedTables: readonly string[];
-      readonly reservedUpdates: readonly string[];
-    }
-  | { readonly type: 'stop'; readonly request: number }
-  | {
-      readonly type: 'recover';
-      readonly request: number;
-      readonly directory: string;
-      readonly members: readonly NodeInfo[];
-    }
-  | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
-  | { readonly type: 'catch-up'; readonly request: number }
-  | { readonly type: 'check-files'; readonly request: number; readonly directory: string }
-  | ({ readonly request: number } & ResourceLimit)
-  | { readonly type: 'rewrite-files'; readonly request: number }
-  | { readonly type: 'expect-marker' | 'hash'; readonly request: number; readonly marker: bigint }
-  /** The response comes with a socket. */
-  | { readonly type: 'dial'; readonly request: number }
-  | { readonly type: 'waiting-index'; readonly request: number }
-  /** Sent with a socket. */
-  | { readonly type: 'accept'; readonly head: Uint8Array }
-  | { readonly type: 'pong' };
-
 /**
  * The application writes one of these bytes to the child's standard input when its first transaction begins or its last
  * one ends. An IPC message could arrive too late: after Node.js has sent a socket, it holds further messages until the
  * sender's event loop has read the acknowledgment.
  */
 export const TRANSACTION_STATE = { closed: 0, open: 1 } as const;
+
+/** An error as plain values, so that it keeps its code. */
+interface SerializedError {
+  readonly code: string;
+  readonly message: string;
+  readonly damage?: string;
+}
 
 /** Messages from the database process. */
 export type FromChild =
@@ -117,7 +98,8 @@ const startOptions = object<NodeStartOptions>({
   reservedBytes: optional(number),
 });
 
-export const parseToChild = union<ToChild>('type', {
+/** The fields of each request. The field `request` is its ID, which the response repeats. */
+const REQUESTS = {
   start: {
     request,
     options: startOptions,
@@ -143,8 +125,30 @@ export const parseToChild = union<ToChild>('type', {
   'rewrite-files': { request },
   'expect-marker': { request, marker: bigint },
   hash: { request, marker: bigint },
+  /** The response comes with a socket. */
   dial: { request },
   'waiting-index': { request },
+};
+
+type Requests = typeof REQUESTS;
+type Parsed<Parse> = Parse extends Parser<infer Value> ? Readonly<Value> : never;
+
+/** A request that has no ID yet. */
+export type ChildRequest = {
+  [Type in keyof Requests]: { readonly type: Type } & {
+    readonly [Name in Exclude<keyof Requests[Type], 'request'>]: Parsed<Requests[Type][Name]>;
+  };
+}[keyof Requests];
+
+/** Messages from the application. Those with a `request` ID get a response. */
+export type ToChild =
+  | (ChildRequest & { readonly request: number })
+  /** Sent with a socket. */
+  | { readonly type: 'accept'; readonly head: Uint8Array }
+  | { readonly type: 'pong' };
+
+export const parseToChild = union<ToChild>('type', {
+  ...REQUESTS,
   accept: { head: bytes },
   pong: {},
 });
@@ -160,3 +164,23 @@ export const parseFromChild = union<FromChild>('type', {
   storage: { kind: oneOf(STORAGE_EVENTS), detail: string },
   ping: {},
 });
+
+/** Converts an error to plain values. An error from outside this package gets the code `NODE_START_FAILED`. */
+export function serializeError(error: unknown): SerializedError {
+  const message = errorMessage(error);
+  const code = isDqliteError(error) ? error.code : 'NODE_START_FAILED';
+  const damage = damageOf(error);
+  return { code, message, ...(damage !== undefined && { damage }) };
+}
+
+/** Restores the result of {@link serializeError} to an error that `isDqliteError` recognizes. */
+export function deserializeError({ code, message, damage }: SerializedError): Error {
+  const known: DqliteErrorCode = isKnown(code) ? code : 'NODE_START_FAILED';
+  const { retry, outcome } = DQLITE_ERRORS[known];
+  const properties = { name: 'DqliteError', code: known, retry, outcome, [BRAND]: true };
+  return Object.assign(new Error(message), properties, damage !== undefined && { damage });
+}
+
+function isKnown(code: string): code is DqliteErrorCode {
+  return Object.hasOwn(DQLITE_ERRORS, code);
+}

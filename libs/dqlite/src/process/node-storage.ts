@@ -6,7 +6,7 @@ import { damageOf } from '../native/damage.js';
 import type { DataHash } from '../native/native-storage.js';
 import { sleep } from '../timers.js';
 import { DatabaseChild } from './database-child.js';
-import type { ResourceLimit, StorageEvent } from './messages.js';
+import type { ChildRequest, StorageEvent } from './messages.js';
 
 const HASH_POLL_MS = 50;
 /** libdqlite's text for `RAFT_NOSPACE`. */
@@ -28,7 +28,7 @@ export class NodeStorage extends EventEmitter<Events> {
   reservedUpdates: readonly string[] = [];
   readonly #child: () => DatabaseChild | undefined;
   #failure: StorageEvent | undefined;
-  readonly #limits = new Map<string, { child: DatabaseChild; limit: ResourceLimit }>();
+  readonly #limits = new Map<string, { child: DatabaseChild; limit: ChildRequest }>();
 
   constructor(child: () => DatabaseChild | undefined) {
     super();
@@ -112,7 +112,7 @@ export class NodeStorage extends EventEmitter<Events> {
     }
   }
 
-  async #setLimit(limit: ResourceLimit, signal: AbortSignal): Promise<void> {
+  async #setLimit(limit: ChildRequest, signal: AbortSignal): Promise<void> {
     const [child, current] = [this.#running(), this.#limits.get(limit.type)];
     if (current?.child === child && isDeepStrictEqual(current.limit, limit)) return;
     await child.request(limit, signal);

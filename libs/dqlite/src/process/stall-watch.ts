@@ -23,29 +23,21 @@ export interface StallWatchOptions {
 
 /** Counts intervals instead of reading a clock, so that a pause of this process or of the machine is not a stall. */
 export class StallWatch {
+  /** How long the node has been unresponsive, in milliseconds; 0 while it responds. */
+  unresponsiveMs = 0;
+  /** How long the same committed entry has waited to be applied, in milliseconds; 0 while the leader makes progress. */
+  notApplyingMs = 0;
   readonly #options: StallWatchOptions;
   readonly #closing = new AbortController();
   #dialing: AbortController | undefined;
   #connection: NodeRequests | undefined;
   #isProbing = false;
-  #unresponsiveMs = 0;
   #waitingIndex = 0n;
-  #notApplyingMs = 0;
 
   constructor(options: StallWatchOptions) {
     this.#options = options;
     // It rejects only when the watch is closed.
     this.#watch().catch(() => undefined);
-  }
-
-  /** How long the node has been unresponsive, in milliseconds; 0 while it responds. */
-  get unresponsiveMs(): number {
-    return this.#unresponsiveMs;
-  }
-
-  /** How long the same committed entry has waited to be applied, in milliseconds; 0 while the leader makes progress. */
-  get notApplyingMs(): number {
-    return this.#notApplyingMs;
   }
 
   close(): void {
@@ -57,16 +49,16 @@ export class StallWatch {
   async #watch(): Promise<void> {
     const { timeoutMs, onStalled } = this.#options;
     const intervalMs = Math.min(PROBE_INTERVAL_MS, timeoutMs / 4);
-    while (this.#unresponsiveMs < timeoutMs && this.#notApplyingMs < timeoutMs) {
+    while (this.unresponsiveMs < timeoutMs && this.notApplyingMs < timeoutMs) {
       await sleep(alignedMs(intervalMs), { signal: this.#closing.signal, ref: false });
       if (this.#isProbing) {
-        this.#unresponsiveMs += intervalMs;
+        this.unresponsiveMs += intervalMs;
         // Abort a slow dial, because Node drops its response if this process has no free file descriptor.
-        if (this.#unresponsiveMs >= timeoutMs / 2) this.#dialing?.abort();
+        if (this.unresponsiveMs >= timeoutMs / 2) this.#dialing?.abort();
       } else void this.#probe(intervalMs);
     }
     this.close();
-    onStalled(this.#unresponsiveMs < timeoutMs ? 'not-applying' : 'unresponsive');
+    onStalled(this.unresponsiveMs < timeoutMs ? 'not-applying' : 'unresponsive');
   }
 
   async #probe(intervalMs: number): Promise<void> {
@@ -76,15 +68,15 @@ export class StallWatch {
       this.#connection ??= new NodeRequests(await this.#dial(), signal);
       await this.#connection.leader();
       const index = await this.#options.waitingIndex(signal);
-      this.#unresponsiveMs = 0;
+      this.unresponsiveMs = 0;
       // Only a probe with a response counts, because the index of an unresponsive node is stale.
       const isSameEntry = index !== 0n && index === this.#waitingIndex;
-      this.#notApplyingMs = isSameEntry ? this.#notApplyingMs + intervalMs : 0;
+      this.notApplyingMs = isSameEntry ? this.notApplyingMs + intervalMs : 0;
       this.#waitingIndex = index;
     } catch {
       // A hung node refuses connections once its accept queue is full. Only a process that is running closes one, as
       // it does before a leadership transfer.
-      this.#unresponsiveMs = this.#connection === undefined ? this.#unresponsiveMs + intervalMs : 0;
+      this.unresponsiveMs = this.#connection === undefined ? this.unresponsiveMs + intervalMs : 0;
       this.#connection?.close();
       this.#connection = undefined;
     } finally {
