@@ -17,7 +17,7 @@ export {
   isRaftFile,
   SqliteFile,
 } from './native/index.js';
-export { readClientHello } from './transport/read-client-hello.js';
+export { readClientHello } from './transport/client-hello.js';
 export { routeTo } from './transport/route.js';
 export { splice } from './transport/splice.js';
 export { DQLITE_ALPN, UPGRADE_ACCEPTED } from './transport/upgrade.js';

@@ -2,6 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { anySignal } from '../any-signal.js';
+import { isSystemError } from '../errors/thrown.js';
 import { timeLimit } from '../time-limit.js';
 import { untilAbort } from '../until-abort.js';
 
@@ -60,7 +61,7 @@ export class Resolver {
       return ips;
     } catch (error) {
       const previous = this.#answers.get(host);
-      if (previous !== undefined && isTemporary(error)) return previous;
+      if (previous !== undefined && isSystemError(error, 'EAI_AGAIN')) return previous;
       this.#answers.delete(host);
       throw error;
     }
@@ -74,8 +75,4 @@ export const resolver: Resolver = new Resolver();
 async function lookUpInSystem(host: string): Promise<readonly string[]> {
   const answers = await lookup(host, { all: true, verbatim: true });
   return [...new Set(answers.map(({ address }) => address))];
-}
-
-function isTemporary(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'EAI_AGAIN';
 }

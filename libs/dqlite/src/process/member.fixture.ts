@@ -5,7 +5,7 @@ import { BOOTSTRAP_ID } from '../native/node-id.js';
 import { temporaryDirectory } from '../native/node.fixture.js';
 import type { NodeHost, TlsIdentity, TunnelTrust } from '../node-host.js';
 import { selfSigned } from '../transport/certificates.fixture.js';
-import { readClientHello } from '../transport/read-client-hello.js';
+import { readClientHello } from '../transport/client-hello.js';
 import { DQLITE_ALPN, UPGRADE_ACCEPTED } from '../transport/upgrade.js';
 
 export interface Member {

@@ -1,9 +1,9 @@
 /** A node and its networking. It runs in the database process, or in the application's process in tests. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { checkSocketApi } from '../compat/node/sockets.js';
+import { checkSocketApi, socketFromDescriptor } from '../compat/node/sockets.js';
 import { DqliteError } from '../errors/index.js';
-import { connectingTcpSocket } from '../native/dial-fd.js';
+import { connectAbstract, connectingTcpSocket } from '../native/dial-fd.js';
 import { DEFAULT_LATENCY_MS, DqliteNode } from '../native/dqlite-node.js';
 import type { NativeStorage } from '../native/native-storage.js';
 import { countAccepted, shutdownAccepted, silenceListener } from '../native/node-sockets.js';
@@ -13,14 +13,12 @@ import { timeLimit } from '../time-limit.js';
 import { performance, sleep } from '../timers.js';
 import { dialTcp } from '../transport/dial.js';
 import type { NodeInfo } from '../values.js';
-import { connectAsClient, connectAsPeer } from './peers/node-port.js';
 import { NodeRequests } from './node-requests.js';
 import { InboundConnections } from './peers/inbound-connections.js';
 import { RaftWorkarounds } from './raft-workarounds/raft-workarounds.js';
 import { NodeListener } from './peers/node-listener.js';
 import { readView, type LocalNode } from './raft-workarounds/local-node.js';
-import type { PeerDial } from './raft-workarounds/peer-connection.js';
-import { leaderPollOver, dialOver } from './peers/peer-dial.js';
+import { leaderPollOver, dialOver, type PeerDial } from './peers/peer-dial.js';
 import { PeerDialer } from './peers/peer-dialer.js';
 import { Trust } from './peers/trust.js';
 import { successorsOf } from './successors.js';
@@ -90,16 +88,13 @@ export class NodeRunner {
 
   /** Opens a socket to the node that can be passed to another process. @throws DqliteError `NOT_OPEN` */
   connectToNode(): Socket {
-    const { node } = this.#require();
-    return connectAsClient(node.bindAddress);
+    return socketFromDescriptor(connectAbstract(this.#require().node.bindAddress, false));
   }
 
   /** Opens a stream to the node for use in this process. @throws DqliteError `NOT_OPEN`, `CONNECTION_LOST` */
   async dialLocal(signal: AbortSignal): Promise<Duplex> {
-    const { node } = this.#require();
-    return node.bindAddress.startsWith('@')
-      ? connectAsClient(node.bindAddress)
-      : dialTcp(node.bindAddress, signal);
+    const { bindAddress } = this.#require().node;
+    return bindAddress.startsWith('@') ? this.connectToNode() : dialTcp(bindAddress, signal);
   }
 
   /** Takes ownership of an inbound socket. Closes it unless a node is running in `tunnel` mode. */
@@ -206,7 +201,9 @@ export class NodeRunner {
   #assemble(options: NodeStartOptions): Running {
     const { transport, address, networkLatencyMs: latencyMs = DEFAULT_LATENCY_MS } = options;
     const target = parseHostAndPort(address);
-    const bound = () => this.#require().node.bindAddress;
+    // Name the socket of a proxied connection, which distinguishes it from local clients.
+    const connectAsPeer = () =>
+      socketFromDescriptor(connectAbstract(this.#require().node.bindAddress, true));
     const isDirect =
       transport.kind === 'tcp' && target !== undefined && ipv4SocketAddress(target) !== undefined;
     const trust = () => this.#trust;
@@ -217,12 +214,12 @@ export class NodeRunner {
       address,
       directory: options.directory,
       connectToNode: (signal) => this.dialLocal(signal),
-      connectAsPeer: () => connectAsPeer(bound()),
+      connectAsPeer,
       dial,
       pollLeader: leaderPollOver(transport, trust),
     };
     const workarounds = new RaftWorkarounds(localNode, dialer, latencyMs);
-    const gated = { bindAddress: bound, ...workarounds.inbound };
+    const gated = { connectAsPeer, ...workarounds.inbound };
     let inbound: InboundConnections | undefined;
     let listener: NodeListener | undefined;
     if (transport.kind === 'tunnel') {

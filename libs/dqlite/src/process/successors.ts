@@ -1,7 +1,7 @@
 /** Finds the voters to which a leader with a hung application can transfer leadership. */
 import { RANK, rankOf } from '../app/roles/leader-rank.js';
 import { timeLimit } from '../time-limit.js';
-import type { PeerDial } from './raft-workarounds/peer-connection.js';
+import type { PeerDial } from './peers/peer-dial.js';
 import { NodeRequests, type RaftMember } from './node-requests.js';
 
 /** How long a voter has to accept a connection and respond. */

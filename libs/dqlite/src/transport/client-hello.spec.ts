@@ -3,8 +3,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { ClientHelloReader, type ClientHello } from './client-hello.js';
-import { readClientHello } from './read-client-hello.js';
+import { ClientHelloReader, readClientHello, type ClientHello } from './client-hello.js';
 
 const PROTOCOLS = ['x-microcluster-dqlite', 'http/1.1'];
 

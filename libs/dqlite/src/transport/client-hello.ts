@@ -1,4 +1,8 @@
 /** Reads the protocols that a TLS client offers, without being a TLS server (RFC 8446 4.1.2, RFC 7301). */
+import type { Socket } from 'node:net';
+import { toError } from '../errors/index.js';
+import { timerMs } from '../time-limit.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 
 /** What the owner of a listener needs in order to route a connection. */
 export interface ClientHello {
@@ -9,7 +13,9 @@ export interface ClientHello {
 }
 
 /** The default size limit of a ClientHello. */
-export const MAX_CLIENT_HELLO_BYTES = 16_384;
+const MAX_CLIENT_HELLO_BYTES = 16_384;
+/** The default timeout for a complete ClientHello. */
+const DEFAULT_DEADLINE_MS = 5_000;
 
 const HANDSHAKE_RECORD = 22;
 const RECORD_HEADER_BYTES = 5;
@@ -19,13 +25,56 @@ const VERSION_AND_RANDOM_BYTES = 34;
 const ALPN_EXTENSION = 16;
 
 /**
+ * Reads a ClientHello from a socket that has no other listeners yet, and leaves the socket paused. Pass `head` to the
+ * handler of the connection, with `socket.unshift(head)` or separately.
+ *
+ * @returns the offered protocols and all bytes read
+ * @throws Error on a timeout, an oversized message or a disconnect; the socket is then destroyed
+ */
+export function readClientHello(
+  socket: Socket,
+  { deadlineMs = DEFAULT_DEADLINE_MS }: { readonly deadlineMs?: number } = {},
+): Promise<ClientHello> {
+  return new Promise((resolve, reject) => {
+    const reader = new ClientHelloReader();
+    const settle = () => {
+      clearTimeout(timer);
+      socket.pause();
+      socket.off('data', onData).off('end', onEnd).off('close', onEnd).off('error', fail);
+    };
+    const fail = (error: Error) => {
+      settle();
+      socket.on('error', () => undefined).destroy();
+      reject(error);
+    };
+    const onData = (segment: Buffer) => {
+      try {
+        const hello = reader.push(segment);
+        if (hello === undefined) return;
+        settle();
+        resolve(hello);
+      } catch (error) {
+        fail(toError(error));
+      }
+    };
+    const onEnd = () => fail(new Error('The peer disconnected before sending its TLS ClientHello'));
+    const timer = setTimeout(
+      () => fail(new Error(`No complete TLS ClientHello arrived within ${deadlineMs} ms`)),
+      timerMs(deadlineMs),
+    );
+    socket.on('data', onData).on('end', onEnd).on('close', onEnd).on('error', fail);
+    // Needed if the listener uses `pauseOnConnect`.
+    socket.resume();
+  });
+}
+
+/**
  * Collects a ClientHello from any number of segments and TLS records. Other data counts as a ClientHello without
  * protocols, so that the TLS server can reject it with a proper alert.
  */
 export class ClientHelloReader {
   readonly #maxBytes: number;
-  readonly #chunks: Buffer[] = [];
-  #length = 0;
+  #head = Buffer.alloc(0);
 
   /** @param maxBytes the size limit; see {@link MAX_CLIENT_HELLO_BYTES} */
   constructor(maxBytes: number = MAX_CLIENT_HELLO_BYTES) {
@@ -39,13 +88,11 @@ export class ClientHelloReader {
    * @throws Error if it exceeds the size limit
    */
   push(segment: Buffer): ClientHello | undefined {
-    this.#chunks.push(segment);
-    this.#length += segment.length;
-    const head = Buffer.concat(this.#chunks, this.#length);
-    this.#chunks.splice(0, this.#chunks.length, head);
+    const head = Buffer.concat([this.#head, segment]);
+    this.#head = head;
     const message = firstHandshakeMessage(head);
     if (message === 'incomplete') {
-      if (this.#length >= this.#maxBytes) {
+      if (head.length >= this.#maxBytes) {
         throw new Error(`The TLS ClientHello is longer than ${this.#maxBytes} bytes`);
       }
       return undefined;
@@ -68,9 +115,7 @@ function firstHandshakeMessage(head: Buffer): Buffer | 'incomplete' | 'other' {
     const fragment = head.subarray(offset + RECORD_HEADER_BYTES).subarray(0, length);
     fragments.push(fragment);
     collected += fragment.length;
-    if (collected > 0 && fragments[0]?.[0] !== CLIENT_HELLO && fragments[0]?.length !== 0) {
-      return 'other';
-    }
+    if (collected > 0 && head[RECORD_HEADER_BYTES] !== CLIENT_HELLO) return 'other';
     if (collected >= MESSAGE_HEADER_BYTES) {
       const joined = Buffer.concat(fragments, collected);
       const end = MESSAGE_HEADER_BYTES + joined.readUIntBE(1, 3);

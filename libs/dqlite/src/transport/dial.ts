@@ -48,7 +48,7 @@ const contexts = new WeakMap<TlsIdentity, SecureContext>();
 /** Dials plain TCP with no-delay and keep-alive. @throws DqliteError `CONNECTION_LOST`, `ABORTED` */
 export async function dialTcp(address: string, signal: AbortSignal): Promise<Duplex> {
   const { stream } = await connectTo(address, signal, async (socket, attempt) => {
-    await established(socket, 'connect', address, attempt);
+    await established(socket, 'connect', attempt);
     return { stream: socket };
   });
   return stream;
@@ -64,20 +64,8 @@ export function dialTls(options: TlsDialOptions): Promise<TLSSocket> {
   return connectSigned(options, []);
 }
 
-/**
- * Like {@link dialTls}, but negotiates another protocol with the node's database process.
- *
- * @param protocol - an ALPN name
- * @throws DqliteError `CONNECTION_LOST`, also if the node does not support the protocol; `ABORTED`
- */
-export async function dialTlsProcess(
-  options: TlsDialOptions,
-  protocol: string,
-): Promise<TLSSocket> {
-  return requireProtocol(protocol, await connectSigned(options, [protocol]), options.address);
-}
-
-async function connectSigned(
+/** Like {@link dialTls}, but offers the ALPN names in `protocols`. */
+export async function connectSigned(
   { address, identity, trusted, signal }: TlsDialOptions,
   protocols: readonly string[],
 ): Promise<TLSSocket> {
@@ -93,7 +81,7 @@ async function connectSigned(
       ALPNProtocols: [...protocols],
       ...(name === undefined ? { host: parseHostAndPort(address)?.host } : { servername: name }),
     });
-    await established(socket, 'secureConnect', address, attempt);
+    await established(socket, 'secureConnect', attempt);
     return { stream: socket };
   });
   return stream;
@@ -132,29 +120,8 @@ export async function dialPinned(options: TlsDialOptions): Promise<PinnedConnect
   }
 }
 
-/**
- * Like {@link dialTunnel}, but negotiates another protocol with the database process of a Nest member.
- *
- * @param protocol - an ALPN name
- * @throws DqliteError `CONNECTION_LOST`, also if the member does not support the protocol; `ABORTED`
- */
-export async function dialProcess(
-  options: TlsDialOptions,
-  protocol: string,
-): Promise<PinnedConnection> {
-  // Offering the dqlite ALPN name makes the member pass the connection to its database process.
-  const connection = await connectPinned(options, [protocol, DQLITE_ALPN]);
-  return { ...connection, stream: requireProtocol(protocol, connection.stream, options.address) };
-}
-
-/** Returns `stream` if its peer has selected `protocol`, and closes it otherwise. */
-function requireProtocol(protocol: string, stream: TLSSocket, address: string): TLSSocket {
-  if (stream.alpnProtocol === protocol) return stream;
-  stream.destroy();
-  throw lost(address, new Error(`the peer does not speak ${protocol}`));
-}
-
-async function connectPinned(
+/** Completes the TLS handshake of a tunnel, in which it offers the ALPN names in `protocols`. */
+export async function connectPinned(
   options: TlsDialOptions,
   protocols: readonly string[],
 ): Promise<PinnedConnection> {
@@ -172,7 +139,7 @@ async function connectPinned(
       ALPNProtocols: [...protocols, ...recipientProtocols(options.recipient)],
       ...(name === undefined ? {} : { servername: name }),
     });
-    await established(socket, 'secureConnect', address, attempt);
+    await established(socket, 'secureConnect', attempt);
     try {
       return { stream: socket, fingerprint: checkPin(socket, pins) };
     } catch (error) {
@@ -224,13 +191,12 @@ async function connectTo<T extends { readonly stream: Duplex }>(
 function established(
   socket: Socket,
   event: 'connect' | 'secureConnect',
-  address: string,
   signal: AbortSignal,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const settle = () => {
       removeAbortHandler(signal, onAbort);
-      socket.off(event, onReady).off('error', onError).off('close', onClose);
+      socket.off(event, onReady).off('error', fail).off('close', onClose);
     };
     const fail = (error: Error) => {
       settle();
@@ -242,11 +208,10 @@ function established(
       settle();
       resolve();
     };
-    const onError = (error: Error) => fail(lost(address, error));
-    const onClose = () => fail(lost(address, new Error('the peer closed it')));
-    const onAbort = () => fail(aborted(address, signal));
+    const onClose = () => fail(new Error('the peer closed it'));
+    const onAbort = () => fail(toError(signal.reason));
     addAbortHandler(signal, onAbort);
-    socket.once(event, onReady).once('error', onError).once('close', onClose);
+    socket.once(event, onReady).once('error', fail).once('close', onClose);
   });
 }
 

@@ -6,16 +6,6 @@
 /** Offered in the ClientHello by Nest members; a server that selects it speaks dqlite at once. */
 export const DQLITE_ALPN = 'x-microcluster-dqlite';
 
-/** Path of the upgrade request. */
-export const UPGRADE_PATH = '/core/internal/database';
-
-/** Value of the `Upgrade` header, in both directions. */
-export const UPGRADE_PROTOCOL = 'dqlite';
-
-/** Header that carries the version of the dqlite protocol, and the version we speak. */
-export const UPGRADE_VERSION_HEADER = 'X-Dqlite-Version';
-export const UPGRADE_VERSION = '1';
-
 /** The exact response to an accepted upgrade request over TCP. The dqlite stream starts after it. */
 export const UPGRADE_ACCEPTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
 
@@ -26,9 +16,8 @@ const HEAD_END = Buffer.from('\r\n\r\n');
 /** The upgrade request. It has no `Connection: Upgrade` header, because Go members send none. */
 export function upgradeRequest(host: string): string {
   return (
-    `POST ${UPGRADE_PATH} HTTP/1.1\r\nHost: ${host}\r\nUser-Agent: microcluster\r\n` +
-    `Content-Length: 0\r\nUpgrade: ${UPGRADE_PROTOCOL}\r\n` +
-    `${UPGRADE_VERSION_HEADER}: ${UPGRADE_VERSION}\r\n\r\n`
+    `POST /core/internal/database HTTP/1.1\r\nHost: ${host}\r\nUser-Agent: microcluster\r\n` +
+    'Content-Length: 0\r\nUpgrade: dqlite\r\nX-Dqlite-Version: 1\r\n\r\n'
   );
 }
 

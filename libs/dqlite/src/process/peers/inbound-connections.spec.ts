@@ -25,7 +25,12 @@ describe('InboundConnections', () => {
       trustedServers: [cluster.certificate],
       trustedPeers: [member.certificate],
     }),
-    { bindAddress: () => '@unused', activeLeader: () => Promise.resolve(0n) },
+    {
+      connectAsPeer: () => {
+        throw new Error('the node is not running');
+      },
+      activeLeader: () => Promise.resolve(0n),
+    },
   );
   const server = createServer((socket) => {
     accepted += 1;

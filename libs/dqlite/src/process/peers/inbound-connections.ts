@@ -9,7 +9,6 @@ import { fingerprintOf } from '../../transport/certificates.js';
 import { contextOf } from '../../transport/dial.js';
 import { DQLITE_ALPN } from '../../transport/upgrade.js';
 import { Connections, type RaftWatch } from './connections.js';
-import { connectAsPeer } from './node-port.js';
 import { respondToLeaderPoll, LEADER_POLL_ALPN } from './leader-poll.js';
 import type { Trust } from './trust.js';
 
@@ -23,7 +22,8 @@ const MAX_HANDSHAKES = 128;
 
 /** What a gate needs from its node. */
 export interface GatedNode {
-  readonly bindAddress: () => string;
+  /** Opens a socket to the node. Throws unless the node is running. */
+  readonly connectAsPeer: () => Socket;
   /** Returns the ID of the leader that this node is in contact with, or 0. */
   readonly activeLeader: () => Promise<bigint>;
   readonly raftWatch?: RaftWatch;
@@ -101,20 +101,26 @@ export class InboundConnections {
       typeof secure.alpnProtocol === 'string' &&
       certificate !== undefined &&
       this.trust.accepts(certificate);
-    if (!isAdmitted) {
-      secure.destroy();
-      return;
-    }
-    if (secure.alpnProtocol === LEADER_POLL_ALPN) {
-      void respondToLeaderPoll(secure, this.#node.activeLeader);
-      return;
-    }
-    try {
-      const local = connectAsPeer(this.#node.bindAddress());
-      this.connections.join(fingerprintOf(certificate), secure, local);
-    } catch {
-      // Close the connection while the node is starting or stopping. The peer will reconnect.
-      secure.destroy();
-    }
+    if (isAdmitted) servePeer(secure, this.#node, this.connections, fingerprintOf(certificate));
+    else secure.destroy();
+  }
+}
+
+/** Responds to the leader poll of an admitted peer, or pipes its connection to the node. */
+export function servePeer<Owner>(
+  socket: Socket,
+  node: GatedNode,
+  connections: Connections<Owner>,
+  owner: Owner,
+): void {
+  if (socket instanceof TLSSocket && socket.alpnProtocol === LEADER_POLL_ALPN) {
+    void respondToLeaderPoll(socket, node.activeLeader);
+    return;
+  }
+  try {
+    connections.join(owner, socket, node.connectAsPeer());
+  } catch {
+    // Close the connection while the node is starting or stopping. The peer will reconnect.
+    socket.destroy();
   }
 }

@@ -6,6 +6,7 @@
  */
 import { addAbortSignal, type Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import type { TLSSocket } from 'node:tls';
 import { WORD } from '../../wire/constants.js';
 
 export const LEADER_POLL_ALPN = 'x-microcluster-leader';
@@ -26,7 +27,14 @@ export async function respondToLeaderPoll(
 }
 
 /** Reads the response and closes the connection. @throws Error if `signal` aborts first or there is no response */
-export async function readLeaderPollResponse(stream: Duplex, signal: AbortSignal): Promise<bigint> {
+export async function readLeaderPollResponse(
+  stream: TLSSocket,
+  signal: AbortSignal,
+): Promise<bigint> {
+  if (stream.alpnProtocol !== LEADER_POLL_ALPN) {
+    stream.destroy();
+    throw new Error(`the peer does not speak ${LEADER_POLL_ALPN}`);
+  }
   const response = await buffer(addAbortSignal(signal, stream));
   return response.readBigUInt64LE(0);
 }

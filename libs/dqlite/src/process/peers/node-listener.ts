@@ -1,14 +1,13 @@
 /** A listener on the node's address that replaces libdqlite's, for TLS or for addresses that libdqlite cannot bind. */
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, TLSSocket } from 'node:tls';
+import { createServer as createTlsServer } from 'node:tls';
 import { DqliteError } from '../../errors/index.js';
 import { parseHostAndPort } from '../../native/socket-address.js';
 import type { TlsIdentity } from '../../node-host.js';
 import { SOCKET_OPTIONS } from '../../transport/dial.js';
 import { Connections } from './connections.js';
-import { connectAsPeer } from './node-port.js';
-import type { GatedNode } from './inbound-connections.js';
-import { respondToLeaderPoll, LEADER_POLL_ALPN } from './leader-poll.js';
+import { servePeer, type GatedNode } from './inbound-connections.js';
+import { LEADER_POLL_ALPN } from './leader-poll.js';
 
 /** Accepts connections on the node's address and passes their bytes to the node. */
 export class NodeListener {
@@ -20,22 +19,11 @@ export class NodeListener {
    * @param tls - enables mutual TLS. Each side's certificate must be `trusted` or be signed by it (dqlite-protocol.md,
    * "Connections").
    */
-  constructor(
-    { bindAddress, activeLeader, raftWatch }: GatedNode,
-    tls?: { readonly identity: TlsIdentity; readonly trusted: string },
-  ) {
-    this.connections = new Connections(raftWatch);
+  constructor(node: GatedNode, tls?: { readonly identity: TlsIdentity; readonly trusted: string }) {
+    this.connections = new Connections(node.raftWatch);
     const serve = (socket: Socket) => {
       socket.on('error', () => socket.destroy());
-      if (socket instanceof TLSSocket && socket.alpnProtocol === LEADER_POLL_ALPN) {
-        void respondToLeaderPoll(socket, activeLeader);
-        return;
-      }
-      try {
-        this.connections.join(undefined, socket, connectAsPeer(bindAddress()));
-      } catch {
-        socket.destroy();
-      }
+      servePeer(socket, node, this.connections, undefined);
     };
     this.#server =
       tls === undefined

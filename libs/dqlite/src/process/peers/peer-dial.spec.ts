@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { recipientIn, WRONG_RECIPIENT_ALERT } from '../../dialing/index.js';
 import { timeLimit } from '../../time-limit.js';
 import { selfSigned } from '../../transport/certificates.fixture.js';
-import { readClientHello } from '../../transport/read-client-hello.js';
+import { readClientHello } from '../../transport/client-hello.js';
 import { dialOver, leaderPollOver } from './peer-dial.js';
 import { Trust } from './trust.js';
 

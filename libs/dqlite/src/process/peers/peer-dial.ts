@@ -1,19 +1,29 @@
 /** Opens streams to a node's trusted peers over its configured transport. */
 import type { Duplex } from 'node:stream';
+import type { TLSSocket } from 'node:tls';
 import type { NodeTransport } from '../../node-host.js';
 import {
+  connectPinned,
+  connectSigned,
   dialPinned,
-  dialProcess,
   dialTcp,
   dialTls,
-  dialTlsProcess,
   type PinnedConnection,
   type TlsDialOptions,
 } from '../../transport/dial.js';
 import { routeTo } from '../../transport/route.js';
+import { DQLITE_ALPN } from '../../transport/upgrade.js';
 import { LEADER_POLL_ALPN, readLeaderPollResponse } from './leader-poll.js';
-import type { PeerDial } from '../raft-workarounds/peer-connection.js';
 import type { Trust } from './trust.js';
+
+/** A connection, and the fingerprint of the certificate that the peer presented, if any. */
+export interface PeerConnection {
+  readonly stream: Duplex;
+  readonly fingerprint: string | undefined;
+}
+
+/** Opens a stream to a peer. */
+export type PeerDial = (address: string, signal: AbortSignal) => Promise<PeerConnection>;
 
 /** Called for each dial, because the trust list changes while a node runs. */
 type CurrentTrust = () => Trust | undefined;
@@ -40,13 +50,14 @@ export function leaderPollOver(
   transport: NodeTransport,
   trust: CurrentTrust,
 ): (address: string, signal: AbortSignal) => Promise<bigint> {
-  const dial = async (address: string, signal: AbortSignal): Promise<Duplex> => {
+  const dial = async (address: string, signal: AbortSignal): Promise<TLSSocket> => {
     if (transport.kind === 'tcp') throw new Error('plain TCP carries only the dqlite protocol');
     if (transport.kind === 'tls') {
-      return dialTlsProcess({ ...transport, address, signal }, LEADER_POLL_ALPN);
+      return connectSigned({ ...transport, address, signal }, [LEADER_POLL_ALPN]);
     }
+    // Offering the dqlite ALPN name makes the member pass the connection to its database process.
     const { stream } = await dialTrusted(trust, address, signal, (options) =>
-      dialProcess(options, LEADER_POLL_ALPN),
+      connectPinned(options, [LEADER_POLL_ALPN, DQLITE_ALPN]),
     );
     return stream;
   };

@@ -7,7 +7,7 @@ import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
 import { socketFromDescriptor } from '../../compat/node/sockets.js';
 import { greet } from '../raft-workarounds/greeting.js';
-import type { PeerDial } from '../raft-workarounds/peer-connection.js';
+import type { PeerDial } from './peer-dial.js';
 import { PeerLink } from '../raft-workarounds/peer-link.js';
 import type { RaftPeer } from '../raft-workarounds/raft-messages.js';
 

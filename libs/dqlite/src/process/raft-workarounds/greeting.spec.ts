@@ -7,7 +7,7 @@ import { RawClient } from '../../native/raw-client.fixture.js';
 import { parseHostAndPort } from '../../native/socket-address.js';
 import { dialTcp } from '../../transport/dial.js';
 import { greet } from './greeting.js';
-import type { PeerDial } from './peer-connection.js';
+import type { PeerDial } from '../peers/peer-dial.js';
 
 const timeout = (): AbortSignal => AbortSignal.timeout(60_000);
 const dial: PeerDial = async (address, signal) => ({

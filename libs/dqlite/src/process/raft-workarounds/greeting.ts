@@ -10,7 +10,7 @@ import { anySignal } from '../../any-signal.js';
 import { timeLimit } from '../../time-limit.js';
 import { sleep } from '../../timers.js';
 import type { RaftMember } from '../node-requests.js';
-import type { PeerDial } from './peer-connection.js';
+import type { PeerDial } from '../peers/peer-dial.js';
 import { preamble, stalePreVoteRequest, type RaftPeer } from './raft-messages.js';
 
 /**

@@ -1,7 +1,7 @@
 /** The node in this process, as the Raft workarounds see it. */
 import type { Duplex } from 'node:stream';
 import { NodeRequests, type RaftMember } from '../node-requests.js';
-import type { PeerDial } from './peer-connection.js';
+import type { PeerDial } from '../peers/peer-dial.js';
 import { preamble, type RaftPeer } from './raft-messages.js';
 
 export interface LocalNode extends RaftPeer {

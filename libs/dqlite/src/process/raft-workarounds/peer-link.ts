@@ -10,7 +10,7 @@
 import type { Duplex } from 'node:stream';
 import { performance } from '../../timers.js';
 import { RaftStream } from './raft-stream.js';
-import type { PeerConnection } from './peer-connection.js';
+import type { PeerConnection } from '../peers/peer-dial.js';
 import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 
 /**

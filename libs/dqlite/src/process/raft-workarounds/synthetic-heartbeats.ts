@@ -6,7 +6,7 @@
  */
 import { performance } from '../../timers.js';
 import { WORD } from '../../wire/constants.js';
-import type { PeerConnection } from './peer-connection.js';
+import type { PeerConnection } from '../peers/peer-dial.js';
 import { heartbeat, isAppendResponse, withoutProgress } from './raft-messages.js';
 
 /** How long the entry that a heartbeat refers to may still be in transit, in milliseconds. */
