@@ -106,7 +106,7 @@ export const LAYERS = {
     // The query runners, the builders and the transactions call each other.
     'typeorm',
     ['typeorm/values/ported', 'typeorm/compat/ported'],
-    ['typeorm/choose-rules.ts', 'typeorm/data-source.ts'],
+    ['typeorm/choose-rules.ts', 'typeorm/data-source-options.ts', 'typeorm/data-source.ts'],
     ['index.ts', 'internal.ts'],
   ],
 };

@@ -81,7 +81,8 @@ export type {
 export { SqliteEngine, type SqliteEngineOptions } from './engine/sqlite/sqlite-engine.js';
 export type { QueryMessage } from './sql/rewrites/query-channel.js';
 export { DqliteEngine, type DqliteEngineOptions } from './engine/dqlite-engine.js';
-export { DqliteDataSource, type DqliteDataSourceOptions } from './typeorm/data-source.js';
+export { DqliteDataSource } from './typeorm/data-source.js';
+export type { DqliteDataSourceOptions } from './typeorm/data-source-options.js';
 export type { RetryCallOptions } from './typeorm/transactions/retry-calls.js';
 export { withSqlOptions } from './typeorm/query-options.js';
 export type { PortedFrom } from './typeorm/values/value-type.js';

@@ -7,11 +7,8 @@ import {
   type ObjectLiteral,
   type QueryRunner,
 } from 'typeorm';
-import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
-import type { Consistency } from '../client/index.js';
-import { checkReadOptions } from '../client/local/read-options.js';
 import { DqliteError } from '../errors/index.js';
-import { checkIgnoredOptions } from './ignored-options.js';
+import { type DqliteDataSourceOptions, parseOptions } from './data-source-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { runBatch } from './writes/batch.js';
 import { parseBatch } from './writes/batch-input.js';
@@ -24,8 +21,7 @@ import {
   type OptimisticWrites,
 } from './transactions/optimistic/optimistic-transactions.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
-import { checkAllowDifferences, chooseRules, suggestPortedFrom } from './choose-rules.js';
-import type { PortedFrom } from './values/value-type.js';
+import { suggestPortedFrom } from './choose-rules.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { runAsStep } from './transactions/late-writes.js';
 import { retryCalls, type RetryCallOptions } from './transactions/retry-calls.js';
@@ -37,42 +33,8 @@ import {
   withoutAmbientTransaction,
 } from './transactions/transaction-scope.js';
 
-/** TypeORM's common options, with `engine` in place of the type and the connection settings. */
-export interface DqliteDataSourceOptions extends Omit<
-  BaseDataSourceOptions,
-  'type' | 'poolSize' | 'extra' | 'typename'
-> {
-  /**
-   * The database. The data source opens it in `initialize()` and closes it in `destroy()`. Pass a factory if the data
-   * source must be initialized again after `destroy()`.
-   */
-  readonly engine: SqlEngine | (() => SqlEngine);
-  /**
-   * Whether `transaction()` and `save()` share their commits with concurrent transactions. A transaction then reads the
-   * writes of earlier ones before a quorum has stored them. Default false. `withOptions()` overrides this option.
-   */
-  readonly sharedCommit?: boolean;
-  /** The consistency level of reads. Default `linearizable`. `withOptions()` overrides this option. */
-  readonly consistency?: Consistency;
-  /** How stale a `local` read may be, in milliseconds. Default 5000. `withOptions()` overrides this option. */
-  readonly maxStalenessMs?: number;
-  /**
-   * The database that the application was written for. Repositories, find operators and query builders then give the
-   * result of that database, or fail. By default, they behave as on SQLite. Generate a migration after a change.
-   */
-  readonly portedFrom?: PortedFrom;
-  /**
-   * The fragments that may run although their result can differ from that of the database in `portedFrom`. The error
-   * `RESULT_MAY_DIFFER` has the text to add. Default: none.
-   */
-  readonly allowDifferences?: readonly string[];
-}
-
 /** TypeORM's type for the raw result of a statement. */
 type RawResult = InsertResult['raw'];
-
-/** Options that the engine determines, or that belong to TypeORM's other drivers. */
-const CONNECTION_OPTIONS = ['type', 'database', 'driver', 'poolSize', 'extra', 'replication'];
 
 /**
  * A `DataSource` that works with TypeORM and the libraries built on it.
@@ -95,18 +57,7 @@ export class DqliteDataSource extends SqliteDataSource {
   private readonly sharedOptions: Omit<DqliteDataSourceOptions, 'engine'>;
 
   constructor({ engine, ...options }: DqliteDataSourceOptions) {
-    const unsupported = CONNECTION_OPTIONS.find((name) => Object.hasOwn(options, name));
-    if (unsupported !== undefined) {
-      throw new DqliteError('MISUSE', {
-        what: `The option '${unsupported}' of a DqliteDataSource`,
-        reason: 'the engine determines the database and how to connect to it; remove this option',
-      });
-    }
-    checkReadOptions(options);
-    const rules = chooseRules(options.portedFrom);
-    checkAllowDifferences(options.allowDifferences);
-    checkIgnoredOptions(options);
-    super(options, engine, rules);
+    super(options, engine, parseOptions(options));
     this.sharedOptions = options;
   }
 

@@ -1,7 +1,7 @@
 /** Gives the options of an entity the meaning that they have in the original database. */
 import type { EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { warnAboutIgnored } from '../../ignored-options.js';
+import { warnAboutIgnored } from '../../warn-once.js';
 import type { PortedFrom } from '../value-type.js';
 import { typeName } from './declarations.js';
 import { correctEntity } from './functions.js';
