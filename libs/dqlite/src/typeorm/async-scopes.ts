@@ -51,17 +51,9 @@ export class AsyncScopes<T> {
 
   private innermost(): Scope<T> | undefined {
     const scope = this.storage.getStore();
-    return scope?.hasEnded === true ? openOuterScope(scope) : scope;
+    if (scope?.hasEnded !== true) return scope;
+    // Unlink the ended outer scopes. Otherwise continuously overlapping work would build an endless chain.
+    while (scope.outer?.hasEnded === true) scope.outer = scope.outer.outer;
+    return scope.outer;
   }
-}
-
-/**
- * Finds the nearest open outer scope, and unlinks the ended ones. Otherwise continuously overlapping work would build
- * an endless chain.
- */
-function openOuterScope<T>(scope: Scope<T>): Scope<T> | undefined {
-  let { outer } = scope;
-  while (outer?.hasEnded === true) ({ outer } = outer);
-  scope.outer = outer;
-  return outer;
 }

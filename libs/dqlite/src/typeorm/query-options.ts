@@ -45,20 +45,14 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
   if ((signal ?? deadlineMs) === undefined && given.length === 0) return fn();
   checkReadOptions(options);
   const outer = scopes.get();
-  return scopes.run(
-    {
-      signal: anyOf(outer?.signal, signal),
-      endsAt: earliest(
-        outer?.endsAt,
-        deadlineMs === undefined ? undefined : performance.now() + deadlineMs,
-      ),
-      settings: {
-        ...outer?.settings,
-        ...Object.fromEntries(given.map((name) => [name, options[name]])),
-      },
-    },
-    fn,
-  );
+  const endsAt = deadlineMs === undefined ? undefined : performance.now() + deadlineMs;
+  const own = Object.fromEntries(given.map((name) => [name, options[name]]));
+  const scope: Scope = {
+    signal: outer?.signal && signal ? anySignal(outer.signal, signal) : (outer?.signal ?? signal),
+    endsAt: endsAt === undefined ? outer?.endsAt : Math.min(endsAt, outer?.endsAt ?? Infinity),
+    settings: { ...outer?.settings, ...own },
+  };
+  return scopes.run(scope, fn);
 }
 
 /** The options of the statement that is about to run. */
@@ -80,12 +74,4 @@ export function consistencyOf(options: object): SqlCallOptions {
     ...(consistency && { consistency }),
     ...(maxStalenessMs !== undefined && { maxStalenessMs }),
   };
-}
-
-function anyOf(a: AbortSignal | undefined, b: AbortSignal | undefined): AbortSignal | undefined {
-  return a && b ? anySignal(a, b) : (a ?? b);
-}
-
-function earliest(a: number | undefined, b: number | undefined): number | undefined {
-  return a === undefined ? b : Math.min(a, b ?? a);
 }

@@ -1,4 +1,5 @@
 /** Describes statements by OpenTelemetry's semantic conventions for databases, without any of their values. Pure. */
+import type { Attributes } from '@opentelemetry/api';
 import { isPunctuation, isWord, tokens, type Token } from '../sql/sql-tokens.js';
 import { statementHead } from '../sql/statement-head.js';
 
@@ -8,14 +9,8 @@ const MAX_TEXT_LENGTH = 4_096;
 /** The tokens that a value, or a list of values, follows. */
 const BEFORE_VALUE = new Set(['=', '<', '>', '|', 'LIKE', 'GLOB', 'IN', 'VALUES']);
 
-export type OperationAttributes = {
-  readonly 'db.system.name': string;
-  /** Also the name of the span. */
-  readonly 'db.query.summary': string;
-  readonly 'db.operation.name'?: string;
-  readonly 'db.query.text'?: string;
-  readonly 'db.operation.batch.size'?: number;
-};
+/** The summary is also the name of the span. */
+export type OperationAttributes = Attributes & { readonly 'db.query.summary': string };
 
 export function operationAttributes(operation: string, table?: string): OperationAttributes {
   if (operation === '') return { 'db.system.name': SYSTEM, 'db.query.summary': SYSTEM };

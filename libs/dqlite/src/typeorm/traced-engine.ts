@@ -130,11 +130,10 @@ async function inSpan(span: Span, call: PromiseCall): Promise<unknown> {
 }
 
 /** Omits the error's message, which can quote a value. */
-function fail(span: Span, error: unknown): Span {
+function fail(span: Span, error: unknown): void {
   const known = isDqliteError(error) ? error : undefined;
   if (known?.sqliteCode !== undefined)
     span.setAttribute('db.response.status_code', String(known.sqliteCode));
-  return span
-    .setAttribute('error.type', known?.code ?? toError(error).name)
-    .setStatus({ code: SpanStatusCode.ERROR });
+  span.setAttribute('error.type', known?.code ?? toError(error).name);
+  span.setStatus({ code: SpanStatusCode.ERROR });
 }

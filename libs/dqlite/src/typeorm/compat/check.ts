@@ -37,7 +37,8 @@ import { CommonOverrides } from './builder-overrides.js';
 import { adjustWrite } from './built-writes.js';
 import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import type { Class } from './original-methods.js';
-import { incompatible, requireApi, requireMajorVersion } from './require-api.js';
+import { DRIVER_METHODS } from './pooled-driver.js';
+import { incompatible, loadedVersion, requireApi } from './require-api.js';
 import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { COPY } from './table-rebuild.js';
 import { DqliteUpdateQueryBuilder } from './update-query-builder.js';
@@ -79,20 +80,7 @@ export const REQUIRED_METHODS: readonly (readonly [
   [
     'AbstractSqliteDriver',
     AbstractSqliteDriver.prototype,
-    [
-      'connect',
-      'createFullType',
-      'createGeneratedMap',
-      'disconnect',
-      'escapeQueryWithParameters',
-      'findChangedColumns',
-      'isReturningSqlSupported',
-      'normalizeDefault',
-      'normalizeType',
-      'prepareHydratedValue',
-      'preparePersistentValue',
-      'wrapWithJsonFunction',
-    ],
+    [...DRIVER_METHODS, 'findChangedColumns', 'normalizeDefault'],
   ],
   [
     'AbstractSqliteQueryRunner',
@@ -169,9 +157,9 @@ export const REQUIRED_METHODS: readonly (readonly [
   ['TableUtils', TableUtils, ['createTableColumnOptions']],
 ];
 
-/** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` for the first required method that is missing */
+/** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` on TypeORM 0.3 and earlier, or for the first required method that is missing */
 export function checkMembers(): void {
-  requireMajorVersion();
+  requireApi(!loadedVersion()?.startsWith('0.'), 'the API of TypeORM 1 (npm install typeorm@1)');
   for (const [owner, target, methods] of REQUIRED_METHODS) {
     for (const method of methods) {
       requireApi(typeof Reflect.get(target, method) === 'function', `${owner}.${method}()`);
@@ -319,20 +307,23 @@ function checkLoader({ driver }: DataSource): void {
   requireFields('SubjectDatabaseEntityLoader', loader, ['queryRunner', 'subjects']);
 }
 
-async function checkUpdate(dataSource: DataSource): Promise<void> {
-  const parameters: unknown[] = [];
-  const sent: unknown[][] = [];
-  const runner = dataSource.driver.createQueryRunner('master');
-  Object.assign(dataSource.driver, {
-    escapeQueryWithParameters: (sql: string) => [sql, parameters],
-  });
-  Object.assign(runner, {
+/** A runner that adds the arguments of each query to `sent`, instead of running it. */
+function recordingRunner({ driver }: DataSource, sent: unknown[][]): QueryRunner {
+  return Object.assign(driver.createQueryRunner('master'), {
     query(...call: unknown[]): Promise<QueryResult> {
       sent.push(call);
       return Promise.resolve(new QueryResult());
     },
   });
-  await new SelectQueryBuilder(dataSource, runner)
+}
+
+async function checkUpdate(dataSource: DataSource): Promise<void> {
+  const parameters: unknown[] = [];
+  const sent: unknown[][] = [];
+  Object.assign(dataSource.driver, {
+    escapeQueryWithParameters: (sql: string) => [sql, parameters],
+  });
+  await new SelectQueryBuilder(dataSource, recordingRunner(dataSource, sent))
     .update<Sample>(SAMPLE)
     .set({ count: 1 })
     .execute();
@@ -352,13 +343,8 @@ async function checkUpdate(dataSource: DataSource): Promise<void> {
 
 /** `generated-values.ts` and the single query of `findOne()` affect only what a builder reads before its first `await`. */
 async function checkSynchronousBuilds(dataSource: DataSource): Promise<void> {
-  let sent = 0;
-  const runner = Object.assign(dataSource.driver.createQueryRunner('master'), {
-    query(): Promise<QueryResult> {
-      sent += 1;
-      return Promise.resolve(new QueryResult());
-    },
-  });
+  const sent: unknown[][] = [];
+  const runner = recordingRunner(dataSource, sent);
   const builder = (): SelectQueryBuilder<Sample> =>
     new SelectQueryBuilder<Sample>(dataSource, runner).callListeners(false);
   const executions = [
@@ -366,7 +352,7 @@ async function checkSynchronousBuilds(dataSource: DataSource): Promise<void> {
     builder().update(SAMPLE).set({ count: 1 }).execute(),
     builder().from(SAMPLE, SAMPLE).getMany(),
   ];
-  const isSynchronous = sent === executions.length;
+  const isSynchronous = sent.length === executions.length;
   await Promise.all(executions);
   requireApi(isSynchronous, 'the synchronous start of QueryBuilder.execute()');
 }

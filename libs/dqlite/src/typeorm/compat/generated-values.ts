@@ -22,9 +22,9 @@ export interface Dependency {
   readonly hasValue: boolean;
 }
 
-export class GeneratedValues {
+/** Disposing of it gives the entities their own properties back. */
+export class GeneratedValues extends DisposableStack {
   #read: Dependency[] = [];
-  readonly #restorers: (() => void)[] = [];
 
   /** Calls `build`, and returns the dependencies of the statement that it builds. */
   dependenciesOf(build: () => void): readonly Dependency[] {
@@ -59,15 +59,10 @@ export class GeneratedValues {
     }
   }
 
-  /** Gives the entities their own properties back. */
-  restore(): void {
-    for (const restore of this.#restorers.splice(0).toReversed()) restore();
-  }
-
   #replace(owner: ObjectLiteral, name: string, get: () => unknown): void {
     const own = Object.getOwnPropertyDescriptor(owner, name);
     Object.defineProperty(owner, name, { get, enumerable: true, configurable: true });
-    this.#restorers.push(() => {
+    this.defer(() => {
       if (own === undefined) Reflect.deleteProperty(owner, name);
       else Object.defineProperty(owner, name, own);
     });

@@ -12,7 +12,7 @@ const persisting = new AsyncScopes<true>();
 const hasMarkedColumns = new WeakMap<readonly EntityMetadata[], boolean>();
 
 /** A value that already has the form of the entity's property. */
-class Hydrated {
+export class Hydrated {
   constructor(readonly value: unknown) {}
 }
 
@@ -27,11 +27,6 @@ export function whilePersisting<T>({ entityMetadatas }: DataSource, save: () => 
 /** Runs application code, such as a subscriber, outside the scope of {@link whilePersisting}. */
 export function outsidePersisting<T>(work: () => T): T {
   return persisting.outside(work);
-}
-
-/** @returns the marker, or undefined if the value still needs hydration */
-export function asHydrated(value: unknown): { readonly value: unknown } | undefined {
-  return value instanceof Hydrated ? value : undefined;
 }
 
 /** Marks the values that a statement has generated, if `save()` issued the statement. */

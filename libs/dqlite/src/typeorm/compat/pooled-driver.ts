@@ -23,7 +23,7 @@ import {
   safeDeclaration,
   wasDeclaredAs,
 } from '../values/column-types.js';
-import { asHydrated } from './hydrated-values.js';
+import { Hydrated } from './hydrated-values.js';
 import { requireOriginal } from './original-methods.js';
 import { defaultInUtc, translateDefault } from '../values/defaults.js';
 import {
@@ -51,7 +51,8 @@ const TYPEORM_NOW_DEFAULT = "datetime('now')";
 /** TypeORM's `ColumnType` lists only the types of its own drivers. */
 const OWN_TYPES = [ENUM_TYPE, ARRAY_TYPE] as string[] as ColumnType[];
 
-const requireOriginalDriver = requireOriginal('the SQLite driver', AbstractSqliteDriver, [
+/** The methods of TypeORM's driver that an application must not replace, because this driver implements them itself. */
+export const DRIVER_METHODS = [
   'connect',
   'createFullType',
   'createGeneratedMap',
@@ -62,7 +63,12 @@ const requireOriginalDriver = requireOriginal('the SQLite driver', AbstractSqlit
   'prepareHydratedValue',
   'preparePersistentValue',
   'wrapWithJsonFunction',
-]);
+];
+const requireOriginalDriver = requireOriginal(
+  'the SQLite driver',
+  AbstractSqliteDriver,
+  DRIVER_METHODS,
+);
 const requireOriginalRunner = requireOriginal(
   'the SQLite query runner',
   AbstractSqliteQueryRunner,
@@ -108,16 +114,12 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   override async connect(): Promise<void> {
-    if (typeof this.source !== 'function') {
-      await this.source.open(currentOptions());
-      this.current = this.source;
-      return;
-    }
-    const engine = this.source();
+    const engine = typeof this.source === 'function' ? this.source() : this.source;
     try {
       await engine.open(currentOptions());
     } catch (error) {
-      await engine.close();
+      // Leave a given engine to its owner, who may try to open it again.
+      if (engine !== this.source) await engine.close();
       throw error;
     }
     this.current = engine;
@@ -141,11 +143,13 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   override normalizeType(column: Parameters<AbstractSqliteDriver['normalizeType']>[0]): string {
+    const { isArray, isGenerated, generationStrategy } = column as Partial<ColumnMetadata>;
     const type: unknown = column.type;
     if (InstanceChecker.isColumnMetadata(column)) requireSupportedType(column);
-    if ('isArray' in column && column.isArray === true && type !== 'simple-enum') return ARRAY_TYPE;
+    if (isArray === true && type !== 'simple-enum') return ARRAY_TYPE;
+    const isIncremented = isGenerated === true && generationStrategy === 'increment';
     // SQLite auto-increments only a column that is declared exactly `integer`.
-    if (isIncremented(column) && (isBigint(column) || /int/.test(String(type)))) return 'integer';
+    if (isIncremented && (isBigint(column) || /int/.test(String(type)))) return 'integer';
     // Declare a decimal as real. Any other numeric type stores 10.00 as an integer, which divides without a remainder.
     if (this.rules.typeName?.(column) === 'decimal') return 'real';
     if (type === BigInt) return 'bigint';
@@ -203,8 +207,7 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   override prepareHydratedValue(value: unknown, column: ColumnMetadata): unknown {
-    const hydrated = asHydrated(value);
-    if (hydrated !== undefined) return hydrated.value;
+    if (value instanceof Hydrated) return value.value;
     const codec = codecOf(column);
     if (codec !== undefined) return decodeValue(value, column, codec);
     return super.prepareHydratedValue(fromDriver(value, column), column);
@@ -272,13 +275,4 @@ function isSameSql(first: unknown, second: unknown): boolean {
 
 function spacedTokens(sql: string): string {
   return Array.from(tokens(sql), ({ start, end }) => sql.slice(start, end)).join(' ');
-}
-
-function isIncremented(column: object): boolean {
-  return (
-    'isGenerated' in column &&
-    column.isGenerated === true &&
-    'generationStrategy' in column &&
-    column.generationStrategy === 'increment'
-  );
 }

@@ -13,11 +13,6 @@ export function requireApi(isCompatible: boolean, api: string): asserts isCompat
   if (!isCompatible) throw incompatible(api);
 }
 
-/** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` on TypeORM 0.3 and earlier */
-export function requireMajorVersion(): void {
-  requireApi(!loadedVersion()?.startsWith('0.'), 'the API of TypeORM 1 (npm install typeorm@1)');
-}
-
 export function incompatible(api: string, cause?: unknown): DqliteError {
   const parameters = { dependency: 'typeorm', version: loadedVersion() ?? 'unknown version', api };
   return new DqliteError('INCOMPATIBLE_DEPENDENCY', parameters, { cause });
@@ -28,7 +23,7 @@ export function incompatible(api: string, cause?: unknown): DqliteError {
  *
  * @returns undefined in a bundle, where that file is absent or belongs to another copy of TypeORM
  */
-function loadedVersion(): string | undefined {
+export function loadedVersion(): string | undefined {
   try {
     const { cache, resolve } = createRequire(import.meta.url);
     const entry = resolve('typeorm');

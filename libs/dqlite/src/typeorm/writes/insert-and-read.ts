@@ -62,7 +62,11 @@ export async function insertAndRead(runner: QueryRunner, insert: BuiltInsert): P
   const [first] = keys;
   if (first === undefined || !keys.every((key) => key !== undefined))
     return insertReturning(runner, insert);
-  if (needsNoRead(insert)) return insertWithoutRead(runner, insert, first);
+  if (needsNoRead(insert)) {
+    const write = await runner.query(...insert.query, true);
+    const hasId = first.kind === 'increment' && write.affected === 1;
+    return { write, rows: hasId ? [{ [first.names[0] ?? '']: write.raw }] : [] };
+  }
   if (keys.length === 1) return insertRowByRow(runner, insert, keys);
   const generated = keys.filter(({ kind }) => kind !== 'given');
   if (generated.length === 0) return insertAtOnce(runner, insert, keys);
@@ -96,13 +100,8 @@ export function isForeignKeyError(error: unknown): boolean {
 }
 
 /** Whether only generated values are missing, and they are known without a read. TypeORM does not read them either. */
-function needsNoRead({
-  columns,
-  rows,
-  keys,
-  hasConflictClause,
-  hasReturning,
-}: BuiltInsert): boolean {
+function needsNoRead(insert: BuiltInsert): boolean {
+  const { columns, rows, keys, hasConflictClause, hasReturning } = insert;
   if (hasConflictClause || hasReturning) return false;
   const isLastRowid = keys.length === 1 && keys[0]?.kind === 'increment';
   return columns.every((column) =>
@@ -110,15 +109,6 @@ function needsNoRead({
       ? rows.every((row) => row.get(column)?.kind === 'constant')
       : column.generationStrategy === 'increment' && isLastRowid,
   );
-}
-
-async function insertWithoutRead(
-  runner: QueryRunner,
-  { query }: BuiltInsert,
-  { kind, names: [id = ''] }: RowKey,
-): Promise<Inserted> {
-  const write = await runner.query(...query, true);
-  return { write, rows: kind === 'increment' && write.affected === 1 ? [{ [id]: write.raw }] : [] };
 }
 
 /** @param checks queries to run in the same transaction */

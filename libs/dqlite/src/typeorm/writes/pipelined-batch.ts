@@ -81,24 +81,21 @@ async function buildAll(
       if (index < last && isBuilder(statement.source)) generated.watch(statement.source, index);
     }
   } finally {
-    generated.restore();
+    generated.dispose();
     outcomes = await Promise.allSettled(started);
   }
   for (const [index, outcome] of outcomes.entries()) {
     const missing = dependencies[index]?.find(({ hasValue }) => !hasValue);
-    if (missing) throw withIndex(missingValue(missing), index);
+    if (missing) {
+      const statement = `A statement that uses ${missing.property}`;
+      const reason =
+        `the database generates that value when it runs the statement at index ${missing.index}; ` +
+        'set it yourself, read it with a subquery, or use transaction()';
+      throw withIndex(new DqliteError('STATEMENT_REFUSED', { statement, reason }), index);
+    }
     if (outcome.status === 'rejected') throw withIndex(outcome.reason, index);
   }
   return dependencies.every(({ length }) => length === 0);
-}
-
-function missingValue({ property, index }: Dependency): DqliteError {
-  return new DqliteError('STATEMENT_REFUSED', {
-    statement: `A statement that uses ${property}`,
-    reason:
-      `the database generates that value when it runs the statement at index ${index}; ` +
-      'set it yourself, read it with a subquery, or use transaction()',
-  });
 }
 
 /** A statement that waits for its result. */
@@ -109,7 +106,7 @@ class PendingStatement implements BatchedQuery {
   /** Set when the statement is logged. */
   logEnd: QueryEnding | undefined;
   #execution: Promise<unknown> | undefined;
-  #reply: { resolve(result: FollowedResult): void; reject(error: unknown): void } | undefined;
+  #reply: PromiseWithResolvers<FollowedResult> | undefined;
   /** Set while the batch waits for the builder's statement. */
   #onBuilt: (() => void) | undefined;
 
@@ -135,9 +132,8 @@ class PendingStatement implements BatchedQuery {
         this.queries = [query, ...following];
         this.#onBuilt();
         this.#onBuilt = undefined;
-        return new Promise((resolve, reject) => {
-          this.#reply = { resolve, reject };
-        });
+        this.#reply = Promise.withResolvers();
+        return this.#reply.promise;
       });
     });
   }
@@ -195,19 +191,11 @@ async function sendAndLog(
   try {
     return await runner.queryBatch(pending);
   } catch (thrown) {
-    throw toBatchError(runner, pending, thrown);
+    if (isDqliteError(thrown, 'UNEXPECTED_ROW_COUNT', 'MISUSE')) throw thrown;
+    const index = isDqliteError(thrown) ? thrown.statementIndex : undefined;
+    // An error that belongs to no statement, such as a timeout or a deferred constraint, is reported for COMMIT.
+    const [sql, parameters] = pending[index ?? -1]?.queries[0] ?? ['COMMIT', []];
+    const error = toQueryFailedError(runner, sql, parameters, thrown);
+    throw index === undefined ? error : withIndex(error, index);
   }
-}
-
-/** An error that belongs to no statement, such as a timeout or a deferred constraint, is reported for COMMIT. */
-function toBatchError(
-  runner: PooledQueryRunner,
-  batch: readonly BatchedQuery[],
-  thrown: unknown,
-): Error {
-  if (isDqliteError(thrown, 'UNEXPECTED_ROW_COUNT', 'MISUSE')) return thrown;
-  const index = isDqliteError(thrown) ? thrown.statementIndex : undefined;
-  const [sql, parameters] = batch[index ?? -1]?.queries[0] ?? ['COMMIT', []];
-  const error = toQueryFailedError(runner, sql, parameters, thrown);
-  return index === undefined ? error : withIndex(error, index);
 }

@@ -15,9 +15,6 @@ export interface SavedValue {
   restore(): unknown;
 }
 
-/** Records the value of a property or an element. */
-export type SaveMember = (value: unknown, name: string) => SavedValue;
-
 /** Records only which value it was, and not the state of an object. */
 export class SavedIdentity implements SavedValue {
   constructor(private readonly value: unknown) {}
@@ -38,7 +35,7 @@ export class SavedObject implements SavedValue {
 
   constructor(
     readonly original: ObjectLiteral,
-    save: SaveMember,
+    save: (value: unknown, name: string) => SavedValue,
     names: Iterable<string> = [],
   ) {
     const own = Object.keys(original);
