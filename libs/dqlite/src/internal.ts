@@ -29,11 +29,12 @@ export type { NodeStorage } from './process/node-storage.js';
 export * as parsers from './process/parse.js';
 export {
   deletePartialSnapshot,
+  fallbackBytes,
   listRaftFiles,
+  oldestStoredIndex,
   segmentsOf,
   snapshotsOf,
 } from './native/raft-files.js';
-export { fallbackBytes } from './native/fallback-files.js';
 export { damageOf } from './native/damage.js';
 export { rejectLaterFormat } from './native/log-check/later-format.js';
 export { assessDamage, discardDamage, type LogDamage } from './native/log-check/log-check.js';
@@ -68,7 +69,6 @@ export type { Backlog } from './client/priority-lock.js';
 export type { WriteLoad, Writer } from './client/write-load.js';
 export { isMemoryShortage, rejectedGrowth } from './client/connection/server-failure.js';
 export { compactDatabase } from './client/compact-database.js';
-export { oldestStoredIndex } from './native/oldest-entry.js';
 export { reuseWhile } from './client/connection/reuse.js';
 export { dialPinned } from './transport/dial.js';
 export { watchLostPeer } from './process/peers/watch-lost-peer.js';

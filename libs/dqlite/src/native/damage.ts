@@ -1,6 +1,6 @@
 /** Errors of a node whose files cannot be used. */
 import { join } from 'node:path';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, errorMessage } from '../errors/index.js';
 import { lacksDirectIo, lacksInodes } from './file-system.js';
 
 /** What is wrong with a file. The name is empty if the fault concerns the whole directory. */
@@ -33,11 +33,7 @@ const RAFT_ERRORS: Readonly<Record<number, string>> = {
 export function unusableDirectory(directory: string, code: number, detail: string | null): string {
   if (lacksDirectIo(directory)) return `the directory ${directory} cannot be used: ${NO_DIRECT_IO}`;
   if (lacksInodes(directory)) return `the directory ${directory} cannot be used: ${INODE_SHORTAGE}`;
-  const meaning = RAFT_ERRORS[code];
-  const what = [meaning, detail === null || detail === '' ? undefined : detail]
-    .filter((part) => part !== undefined)
-    .join('; ');
-  const why = what === '' ? `code ${code}` : what;
+  const why = [RAFT_ERRORS[code], detail].filter(Boolean).join('; ') || `code ${code}`;
   // libdqlite probes the file system before it reads a file, so such a failure says nothing about damage.
   const advice = why.includes('probe') ? '' : `; if its files are damaged, ${CORRUPTION_ADVICE}`;
   return `the directory ${directory} cannot be used (${why})${advice}`;
@@ -45,6 +41,12 @@ export function unusableDirectory(directory: string, code: number, detail: strin
 
 export function describeFault(directory: string, { file, reason }: FileFault): string {
   return `${join(directory, file)}: ${reason}`;
+}
+
+/** Wraps a file system error in an error that names `file`. */
+export function fileError(file: string, cause: unknown): DqliteError {
+  if (cause instanceof DqliteError) return cause;
+  return new DqliteError('STATE_FILES', { file, reason: errorMessage(cause) }, { cause });
 }
 
 /** The error of a node that has lost entries or a vote, and must not run under its ID again. */

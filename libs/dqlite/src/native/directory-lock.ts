@@ -2,7 +2,8 @@
 import { closeSync, constants, openSync } from 'node:fs';
 import os from 'node:os';
 import { join } from 'node:path';
-import { DqliteError, errorMessage } from '../errors/index.js';
+import { DqliteError } from '../errors/index.js';
+import { fileError } from './damage.js';
 import { libc } from './libc.js';
 
 /** Not `dqlite-lock`: libdqlite locks that one itself (dqlite-protocol.md, "Files of a node"). */
@@ -32,8 +33,7 @@ export class DirectoryLock {
     try {
       fd = openSync(file, constants.O_RDWR | constants.O_CREAT, 0o600);
     } catch (cause) {
-      const reason = errorMessage(cause);
-      throw new DqliteError('STATE_FILES', { file, reason }, { cause });
+      throw fileError(file, cause);
     }
     if (c.flock(fd, LOCK_EX_NB) !== 0) {
       const errno = c.errno();
@@ -54,5 +54,9 @@ export class DirectoryLock {
     if (this.#fd === undefined) return;
     closeSync(this.#fd);
     this.#fd = undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.release();
   }
 }

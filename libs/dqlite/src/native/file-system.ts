@@ -124,7 +124,7 @@ export function limitPreallocation(directory: string): void {
   }
 }
 
-function withDescriptor<T>(path: string, use: (fd: number) => T): T {
+export function withDescriptor<T>(path: string, use: (fd: number) => T): T {
   const fd = openSync(path, 'r');
   try {
     return use(fd);

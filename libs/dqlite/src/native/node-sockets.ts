@@ -19,7 +19,7 @@ const UNNAMED_LENGTH = 2;
  * when the socket is not listening yet.
  */
 export function tuneListener(bindAddress: string): void {
-  for (const { fd } of socketsBoundTo(bindAddress)) tuneTcp(fd);
+  for (const fd of socketsBoundTo(bindAddress)) tuneTcp(fd);
 }
 
 /** Makes the kernel drop new connection attempts to a TCP node, because libdqlite cannot stop listening. */
@@ -29,8 +29,7 @@ export function silenceListener(bindAddress: string): void {
   const descriptor = Buffer.alloc(16);
   descriptor.writeUInt16LE(1, 0);
   descriptor.writeBigUInt64LE(koffi().address(program), 8);
-  for (const { fd, listening } of socketsBoundTo(bindAddress)) {
-    if (!listening) continue;
+  for (const fd of socketsBoundTo(bindAddress).filter(isListening)) {
     libc().setsockopt(fd, LINUX.SOL_SOCKET, LINUX.SO_ATTACH_FILTER, descriptor, descriptor.length);
   }
 }
@@ -46,9 +45,9 @@ export function shutdownAccepted(bindAddress: string, scope: AcceptedScope): voi
 }
 
 function accepted(bindAddress: string, scope: AcceptedScope): number[] {
-  return socketsBoundTo(bindAddress)
-    .filter(({ fd, listening }) => !listening && (scope === 'all' || !peerHasName(fd)))
-    .map(({ fd }) => fd);
+  return socketsBoundTo(bindAddress).filter(
+    (fd) => !isListening(fd) && (scope === 'all' || !peerHasName(fd)),
+  );
 }
 
 function peerHasName(fd: number): boolean {
@@ -57,17 +56,12 @@ function peerHasName(fd: number): boolean {
   return libc().getpeername(fd, address, length) === 0 && length[0] !== UNNAMED_LENGTH;
 }
 
-function socketsBoundTo(bindAddress: string): { fd: number; listening: boolean }[] {
+function socketsBoundTo(bindAddress: string): number[] {
   const wanted = kernelAddress(bindAddress);
   if (wanted === undefined) return [];
-  const sockets: { fd: number; listening: boolean }[] = [];
-  for (const entry of readdirSync('/proc/self/fd')) {
-    const fd = Number(entry);
-    if (isSocket(fd) && localAddress(fd)?.equals(wanted) === true) {
-      sockets.push({ fd, listening: isListening(fd) });
-    }
-  }
-  return sockets;
+  return readdirSync('/proc/self/fd')
+    .map(Number)
+    .filter((fd) => isSocket(fd) && localAddress(fd)?.equals(wanted) === true);
 }
 
 function kernelAddress(bindAddress: string): Buffer | undefined {

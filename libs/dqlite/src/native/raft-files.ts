@@ -1,5 +1,5 @@
-/** Recognizes Raft's files in a node's directory by their names (dqlite-protocol.md, "Files of a node"). */
-import { open, readdir, rm } from 'node:fs/promises';
+/** Recognizes Raft's files by their names, and reads and measures them (dqlite-protocol.md, "Files of a node"). */
+import { open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 const METADATA = /^metadata[12]$/;
@@ -96,18 +96,56 @@ export function segmentsOf(names: readonly string[]): readonly SegmentFile[] {
 
 /** Like `readFile`, which rejects a file of 2 GiB or more. A segment can have 4 GiB. */
 export async function readSegmentFile(path: string): Promise<Buffer> {
-  const file = await open(path);
-  try {
-    const content = Buffer.allocUnsafe((await file.stat()).size);
-    let filled = 0;
-    while (filled < content.length) {
-      const length = Math.min(content.length - filled, 2 ** 30);
-      const { bytesRead } = await file.read(content, filled, length, filled);
-      if (bytesRead === 0) break;
-      filled += bytesRead;
-    }
-    return content.subarray(0, filled);
-  } finally {
-    await file.close();
+  await using file = await open(path);
+  const content = Buffer.allocUnsafe((await file.stat()).size);
+  let filled = 0;
+  while (filled < content.length) {
+    const length = Math.min(content.length - filled, 2 ** 30);
+    const { bytesRead } = await file.read(content, filled, length, filled);
+    if (bytesRead === 0) break;
+    filled += bytesRead;
   }
+  return content.subarray(0, filled);
+}
+
+/**
+ * The size of the files that the pinned engine deletes when it needs their space (docs/internals/disk-space.md): the
+ * older snapshots, and the segments that the newest one covers. The node may be running.
+ */
+export async function fallbackBytes(directory: string): Promise<number> {
+  const names = await listRaftFiles(directory);
+  const snapshots = snapshotsOf(names);
+  const newest = Math.max(0, ...snapshots.map(({ index }) => Number(index)));
+  const files = [
+    ...snapshots.filter(({ index }) => index < newest),
+    ...segmentsOf(names).filter((segment) => segment.kind === 'closed' && segment.last <= newest),
+  ];
+  const found = await Promise.all(
+    files.map(({ name }) => stat(join(directory, name)).catch(() => undefined)),
+  );
+  return found.reduce((sum, file) => sum + (file?.size ?? 0), 0);
+}
+
+/**
+ * The lowest index such that the files in `directory` hold that entry, or the state just before it. `undefined` if the
+ * node has never stored an entry. The node may be running.
+ */
+export async function oldestStoredIndex(directory: string): Promise<number | undefined> {
+  const names = await listRaftFiles(directory);
+  const segments = segmentsOf(names);
+  const indexes = [
+    ...snapshotsOf(names).map(({ index }) => Number(index) + 1),
+    ...segments.flatMap((segment) => (segment.kind === 'closed' ? [Number(segment.first)] : [])),
+  ];
+  if (indexes.length > 0) return Math.min(...indexes);
+  const [first] = segments;
+  return first !== undefined && (await isWritten(join(directory, first.name))) ? 1 : undefined;
+}
+
+/** A preallocated segment begins with zeros. */
+async function isWritten(segment: string): Promise<boolean> {
+  // The node renames a segment after it has written to it.
+  await using file = await open(segment).catch(() => undefined);
+  if (file === undefined) return true;
+  return (await file.read(Buffer.alloc(1), 0, 1, 0)).buffer[0] !== 0;
 }

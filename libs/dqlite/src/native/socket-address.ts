@@ -29,11 +29,7 @@ export function ipv4SocketAddress({ host, port }: HostAndPort): Buffer | undefin
 
 /** The `sockaddr_un` of an abstract name, without padding. */
 export function abstractSocketAddress(name: string): Buffer {
-  const bytes = Buffer.from(name, 'utf8');
-  const address = Buffer.alloc(3 + bytes.length);
-  address.writeUInt16LE(LINUX.AF_UNIX, 0);
-  bytes.copy(address, 3);
-  return address;
+  return unixSocketAddress(`\0${name}`);
 }
 
 /** The maximum length of a unix socket path, without the terminating NUL. */
@@ -41,11 +37,13 @@ const MAX_PATH_BYTES = 107;
 
 /** The `sockaddr_un` of a path; undefined if the path is too long. */
 export function pathSocketAddress(path: string): Buffer | undefined {
-  const bytes = Buffer.from(path, 'utf8');
-  if (bytes.length > MAX_PATH_BYTES) return undefined;
-  const address = Buffer.alloc(2 + bytes.length + 1);
+  return Buffer.byteLength(path) > MAX_PATH_BYTES ? undefined : unixSocketAddress(`${path}\0`);
+}
+
+/** A `sockaddr_un` whose path field is exactly `field`. */
+function unixSocketAddress(field: string): Buffer {
+  const address = Buffer.concat([Buffer.alloc(2), Buffer.from(field)]);
   address.writeUInt16LE(LINUX.AF_UNIX, 0);
-  bytes.copy(address, 2);
   return address;
 }
 

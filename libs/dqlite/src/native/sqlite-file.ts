@@ -74,12 +74,9 @@ export class SqliteFile {
     parameters: readonly FileParameter[] = [],
     options: SqliteFileOptions = {},
   ): Promise<SqliteFileResult> {
-    let columns: readonly string[] = [];
+    const columns: string[] = [];
     const rows: FileValue[][] = [];
-    const onColumns = (names: readonly string[]) => {
-      columns = names;
-    };
-    for await (const row of this.#rows(sql, parameters, options, onColumns)) rows.push(row);
+    for await (const row of this.#rows(sql, parameters, options, columns)) rows.push(row);
     return { columns, rows, rowsAffected: this.#sqlite.changes(this.#database) };
   }
 
@@ -89,11 +86,8 @@ export class SqliteFile {
     parameters: readonly FileParameter[] = [],
     options: SqliteFileOptions = {},
   ): AsyncGenerator<Record<string, FileValue>, void, undefined> {
-    let columns: readonly string[] = [];
-    const onColumns = (names: readonly string[]) => {
-      columns = names;
-    };
-    for await (const row of this.#rows(sql, parameters, options, onColumns)) {
+    const columns: string[] = [];
+    for await (const row of this.#rows(sql, parameters, options, columns)) {
       yield Object.fromEntries(columns.map((name, at) => [name, row[at] ?? null]));
     }
   }
@@ -120,11 +114,12 @@ export class SqliteFile {
     return Promise.resolve();
   }
 
+  /** @param columns receives the names of the columns before the first row */
   async *#rows(
     sql: string,
     parameters: readonly FileParameter[],
     { signal }: SqliteFileOptions,
-    onColumns: (names: readonly string[]) => void,
+    columns: string[],
   ): AsyncGenerator<FileValue[], void, undefined> {
     const sqlite = this.#sqlite;
     signal?.throwIfAborted();
@@ -146,7 +141,7 @@ export class SqliteFile {
       }
       const count = sqlite.columnCount(statement);
       const numbers = Array.from({ length: count }, (_, column) => column);
-      onColumns(numbers.map((column) => sqlite.columnName(statement, column)));
+      columns.push(...numbers.map((column) => sqlite.columnName(statement, column)));
       let code = await sqlite.stepAsync(statement);
       let since = performance.now();
       while (code === SQLITE.ROW) {
@@ -186,11 +181,10 @@ export class SqliteFile {
     sqlite.reset(statement);
     sqlite.clearBindings(statement);
     this.#cache.set(sql, statement);
-    if (this.#cache.size <= MAX_CACHED_STATEMENTS) return;
     for (const [text, oldest] of this.#cache) {
+      if (this.#cache.size <= MAX_CACHED_STATEMENTS) break;
       this.#cache.delete(text);
       sqlite.finalize(oldest);
-      return;
     }
   }
 

@@ -9,7 +9,7 @@ import { compactDatabase } from '../../src/client/compact-database.js';
 import { LeaderConnector } from '../../src/client/index.js';
 import { describeLastEntry } from '../../src/native/last-entry.js';
 import { temporaryDirectory } from '../../src/native/node.fixture.js';
-import { oldestStoredIndex } from '../../src/native/oldest-entry.js';
+import { oldestStoredIndex } from '../../src/native/raft-files.js';
 import { timeLimit } from '../../src/time-limit.js';
 import { dialTcp } from '../../src/transport/dial.js';
 import { canInjectDiskFaults, FaultyDisk } from '../disk/faulty-disk.fixture.js';

@@ -5,8 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { compactDatabase } from '../../src/client/compact-database.js';
 import { LeaderConnector, type DqliteClient } from '../../src/client/index.js';
 import { temporaryDirectory } from '../../src/native/node.fixture.js';
-import { oldestStoredIndex } from '../../src/native/oldest-entry.js';
-import { segmentsOf } from '../../src/native/raft-files.js';
+import { segmentsOf, oldestStoredIndex } from '../../src/native/raft-files.js';
 import { scanSegment } from '../../src/native/segment.js';
 import { dialTcp } from '../../src/transport/dial.js';
 import {

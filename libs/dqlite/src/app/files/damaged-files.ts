@@ -28,23 +28,19 @@ export async function setDamagedFilesAside(
   successor: bigint,
   keepsCopy = true,
 ): Promise<void> {
-  const lock = DirectoryLock.acquire(directory);
-  try {
-    const copy = `damaged.${successor}`;
-    for (const name of await readdir(directory)) {
-      if (COPY.test(name) && name !== copy) await rm(join(directory, name), { recursive: true });
-    }
-    await createDirectory(join(directory, copy), 0o700);
-    for (const name of await listRaftFiles(directory)) {
-      await rename(join(directory, name), join(directory, copy, name));
-    }
-    await makeRoom(join(directory, copy));
-    await syncDirectory(join(directory, copy));
-    if (!keepsCopy) await rm(join(directory, copy), { recursive: true });
-    await syncDirectory(directory);
-  } finally {
-    lock.release();
+  using _lock = DirectoryLock.acquire(directory);
+  const copy = `damaged.${successor}`;
+  for (const name of await readdir(directory)) {
+    if (COPY.test(name) && name !== copy) await rm(join(directory, name), { recursive: true });
   }
+  await createDirectory(join(directory, copy), 0o700);
+  for (const name of await listRaftFiles(directory)) {
+    await rename(join(directory, name), join(directory, copy, name));
+  }
+  await makeRoom(join(directory, copy));
+  await syncDirectory(join(directory, copy));
+  if (!keepsCopy) await rm(join(directory, copy), { recursive: true });
+  await syncDirectory(directory);
 }
 
 /** Deletes the snapshots in the copy if the new node needs their space. */

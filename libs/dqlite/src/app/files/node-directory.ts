@@ -2,8 +2,8 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
-import { DqliteError, errorMessage, ifExists } from '../../errors/index.js';
-import { damagedFiles } from '../../native/damage.js';
+import { DqliteError, ifExists } from '../../errors/index.js';
+import { damagedFiles, fileError } from '../../native/damage.js';
 import { generateNodeId } from '../../native/index.js';
 import { LOST_VOTE } from '../../native/log-check/votes.js';
 import { rejectLaterFormat } from '../../native/log-check/later-format.js';
@@ -15,6 +15,8 @@ import { decideStart, type StartPlan } from './start-plan.js';
 /** Only the owner may read and write a node's files. */
 export const NODE_FILE_MODE = 0o600;
 
+type NodeFile = 'info.yaml' | 'cluster.yaml' | 'join' | 'removed' | 'first-start' | 'recovering';
+
 /**
  * A node's directory: `info.yaml`, `cluster.yaml`, and the markers `join` and `removed`.
  *
@@ -22,22 +24,8 @@ export const NODE_FILE_MODE = 0o600;
  * a crash cannot leave a partial set of files or change the node's identity.
  */
 export class NodeDirectory {
-  readonly #info: string;
-  readonly #cluster: string;
-  readonly #join: string;
-  readonly #removed: string;
-  readonly #firstStart: string;
-  readonly #recovering: string;
-
   /** @param path - an existing directory */
-  constructor(readonly path: string) {
-    this.#info = join(path, 'info.yaml');
-    this.#cluster = join(path, 'cluster.yaml');
-    this.#join = join(path, 'join');
-    this.#removed = join(path, 'removed');
-    this.#firstStart = join(path, 'first-start');
-    this.#recovering = join(path, 'recovering');
-  }
+  constructor(readonly path: string) {}
 
   /**
    * Decides how the node starts, and writes the files for a first start.
@@ -48,9 +36,9 @@ export class NodeDirectory {
   async prepareStart(address: string, servers: readonly string[]): Promise<StartPlan> {
     return this.#guard(async () => {
       rejectLaterFormat(this.path);
-      const interrupted = await ifExists(readFile(this.#firstStart, 'utf8'));
+      const interrupted = await this.#readText('first-start');
       if (interrupted !== undefined) {
-        await this.#writeFirstFiles(parseNodes(interrupted, this.#firstStart));
+        await this.#writeFirstFiles(parseNodes(interrupted, join(this.path, 'first-start')));
       }
       const request = { directory: this.path, address, join: servers };
       const plan = decideStart(await this.#read(), request, generateNodeId);
@@ -60,7 +48,7 @@ export class NodeDirectory {
         // The first record is this node, and the others are its known servers.
         const self: NodeInfo = { id: plan.id, address, role: 'voter' };
         const records = [self, ...(plan.joining ? plan.servers : [])];
-        await writeFileAtomic(this.#firstStart, formatNodes(records), NODE_FILE_MODE);
+        await this.#write('first-start', formatNodes(records));
         await this.#writeFirstFiles(records);
       }
       return plan;
@@ -69,31 +57,33 @@ export class NodeDirectory {
 
   /** Completes a first start. Call it once the node is running. */
   async confirmStart(): Promise<void> {
-    await this.#guard(() => removeFileDurably(this.#firstStart));
+    await this.#remove('first-start');
   }
 
   /** Undoes {@link prepareStart} after a failed first start, and deletes the files that Raft has written. */
   async revokeStart(): Promise<void> {
     await this.#guard(async () => {
-      for (const file of [this.#join, this.#cluster, this.#info]) await rm(file, { force: true });
+      for (const file of ['join', 'cluster.yaml', 'info.yaml']) {
+        await rm(join(this.path, file), { force: true });
+      }
       for (const name of await listRaftFiles(this.path)) await rm(join(this.path, name));
-      await removeFileDurably(this.#firstStart);
+      await this.#remove('first-start');
     });
   }
 
   /** Records that the node was added to the cluster. */
   async markJoined(): Promise<void> {
-    await this.#guard(() => removeFileDurably(this.#join));
+    await this.#remove('join');
   }
 
   /** Records that the node was removed from the cluster. {@link prepareStart} throws from now on. */
   async markRemoved(): Promise<void> {
-    await this.#guard(() => writeFileAtomic(this.#removed, '', NODE_FILE_MODE));
+    await this.#write('removed', '');
   }
 
   /** Stores the member list for the next leader discovery. */
   async writeServers(servers: readonly NodeInfo[]): Promise<void> {
-    await this.#guard(() => writeFileAtomic(this.#cluster, formatNodes(servers), NODE_FILE_MODE));
+    await this.#write('cluster.yaml', formatNodes(servers));
   }
 
   /**
@@ -101,24 +91,22 @@ export class NodeDirectory {
    * called.
    */
   async markRecovering(): Promise<void> {
-    await this.#guard(() => writeFileAtomic(this.#recovering, '', NODE_FILE_MODE));
+    await this.#write('recovering', '');
   }
 
   /** Whether a membership rewrite was started but not completed. */
   async isRecovering(): Promise<boolean> {
-    return this.#guard(
-      async () => (await ifExists(readFile(this.#recovering, 'utf8'))) !== undefined,
-    );
+    return (await this.#readText('recovering')) !== undefined;
   }
 
   /** Records that the membership rewrite has completed, or has changed nothing. */
   async confirmRecovery(): Promise<void> {
-    await this.#guard(() => removeFileDurably(this.#recovering));
+    await this.#remove('recovering');
   }
 
   /** Replaces the node's identity. Use it only for a recovery, while the node is stopped. */
   async writeInfo(node: Pick<NodeInfo, 'id' | 'address'>): Promise<void> {
-    await this.#guard(() => writeFileAtomic(this.#info, formatNode(node), NODE_FILE_MODE));
+    await this.#write('info.yaml', formatNode(node));
   }
 
   /**
@@ -131,23 +119,19 @@ export class NodeDirectory {
   ): Promise<void> {
     await this.writeServers(servers);
     await this.writeInfo(node);
-    await this.#guard(() => removeFileDurably(this.#removed));
+    await this.#remove('removed');
   }
 
   /** The node's identity, or `undefined` before its first start. */
   async readInfo(): Promise<NodeInfo | undefined> {
-    return this.#guard(async () => {
-      const text = await ifExists(readFile(this.#info, 'utf8'));
-      return text === undefined ? undefined : parseNode(text, this.#info);
-    });
+    const text = await this.#readText('info.yaml');
+    return text === undefined ? undefined : parseNode(text, join(this.path, 'info.yaml'));
   }
 
   /** The last known member list, or `undefined` before the first start. */
   async readServers(): Promise<readonly NodeInfo[] | undefined> {
-    return this.#guard(async () => {
-      const text = await ifExists(readFile(this.#cluster, 'utf8'));
-      return text === undefined ? undefined : parseNodes(text, this.#cluster);
-    });
+    const text = await this.#readText('cluster.yaml');
+    return text === undefined ? undefined : parseNodes(text, join(this.path, 'cluster.yaml'));
   }
 
   /** The node checks Raft's files itself, but would take a voter that has lost all of them for a new node. */
@@ -163,9 +147,9 @@ export class NodeDirectory {
     return {
       info: await this.readInfo(),
       servers: await this.readServers(),
-      joining: (await ifExists(readFile(this.#join, 'utf8'))) !== undefined,
+      joining: (await this.#readText('join')) !== undefined,
       recovering: await this.isRecovering(),
-      removed: (await ifExists(readFile(this.#removed, 'utf8'))) !== undefined,
+      removed: (await this.#readText('removed')) !== undefined,
       hasRaftFiles: (await listRaftFiles(this.path)).length > 0,
     };
   }
@@ -175,18 +159,26 @@ export class NodeDirectory {
     const [self, ...servers] = records;
     if (self === undefined) {
       throw new DqliteError('STATE_FILES', {
-        file: this.#firstStart,
+        file: join(this.path, 'first-start'),
         reason: 'it is empty; delete it',
       });
     }
-    if (servers.length > 0) await writeFileAtomic(this.#join, '', NODE_FILE_MODE);
-    await writeFileAtomic(
-      this.#cluster,
-      formatNodes(servers.length > 0 ? servers : [self]),
-      NODE_FILE_MODE,
-    );
-    await writeFileAtomic(this.#info, formatNode(self), NODE_FILE_MODE);
+    if (servers.length > 0) await this.#write('join', '');
+    await this.#write('cluster.yaml', formatNodes(servers.length > 0 ? servers : [self]));
+    await this.#write('info.yaml', formatNode(self));
     await syncDirectory(this.path);
+  }
+
+  #readText(file: NodeFile): Promise<string | undefined> {
+    return this.#guard(() => ifExists(readFile(join(this.path, file), 'utf8')));
+  }
+
+  #write(file: NodeFile, text: string): Promise<void> {
+    return this.#guard(() => writeFileAtomic(join(this.path, file), text, NODE_FILE_MODE));
+  }
+
+  #remove(file: NodeFile): Promise<void> {
+    return this.#guard(() => removeFileDurably(join(this.path, file)));
   }
 
   /** Wraps file system errors in an error that names the directory. */
@@ -194,9 +186,7 @@ export class NodeDirectory {
     try {
       return await work();
     } catch (cause) {
-      if (cause instanceof DqliteError) throw cause;
-      const reason = errorMessage(cause);
-      throw new DqliteError('STATE_FILES', { file: this.path, reason }, { cause });
+      throw fileError(this.path, cause);
     }
   }
 }

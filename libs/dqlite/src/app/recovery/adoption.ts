@@ -42,21 +42,13 @@ export interface Adoption {
  */
 export async function adoptRecovered(adoption: Adoption): Promise<void> {
   const { source, directory, members, discardNewerData = false } = adoption;
-  const sourceLock = DirectoryLock.acquire(source);
-  try {
-    const lock = DirectoryLock.acquire(directory);
-    try {
-      await findSelf(new NodeDirectory(directory), members);
-      for (const files of [source, directory]) rejectLaterFormat(files);
-      if (!discardNewerData) await rejectStaleSource(source, directory);
-      await stage(source, directory, members);
-      await finishAdoption(directory);
-    } finally {
-      lock.release();
-    }
-  } finally {
-    sourceLock.release();
-  }
+  using _sourceLock = DirectoryLock.acquire(source);
+  using _lock = DirectoryLock.acquire(directory);
+  await findSelf(new NodeDirectory(directory), members);
+  for (const files of [source, directory]) rejectLaterFormat(files);
+  if (!discardNewerData) await rejectStaleSource(source, directory);
+  await stage(source, directory, members);
+  await finishAdoption(directory);
 }
 
 /**
@@ -67,12 +59,8 @@ export async function adoptRecovered(adoption: Adoption): Promise<void> {
  */
 export async function resumeAdoption(directory: string): Promise<void> {
   if (!existsSync(join(directory, STAGING))) return;
-  const lock = DirectoryLock.acquire(directory);
-  try {
-    await finishAdoption(directory);
-  } finally {
-    lock.release();
-  }
+  using _lock = DirectoryLock.acquire(directory);
+  await finishAdoption(directory);
 }
 
 async function finishAdoption(directory: string): Promise<void> {
@@ -118,17 +106,9 @@ async function stage(
   for (const name of await listRaftFiles(source)) {
     if (name.startsWith('tmp-')) continue;
     await cp(join(source, name), join(staging, name));
-    await syncFile(join(staging, name));
+    await using copy = await open(join(staging, name), 'r+');
+    await copy.sync();
   }
   await writeFileAtomic(join(staging, COMPLETE), formatNodes(members), NODE_FILE_MODE);
   await syncDirectory(directory);
-}
-
-async function syncFile(file: string): Promise<void> {
-  const handle = await open(file, 'r+');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }

@@ -1,18 +1,10 @@
 /** Checks a node's files, and removes those that are not part of its log. All functions block. */
-import {
-  closeSync,
-  fsyncSync,
-  openSync,
-  renameSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs';
+import { fsyncSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DqliteError, errorMessage } from '../../errors/index.js';
 import { isSystemError } from '../../errors/thrown.js';
-import { damagedFiles, describeFault } from '../damage.js';
+import { damagedFiles, describeFault, fileError } from '../damage.js';
 import { DirectoryLock } from '../directory-lock.js';
+import { withDescriptor } from '../file-system.js';
 import { findLibrary } from '../library.js';
 import { closedSegmentName, DAMAGE_MARKER, LOG_RECORD, METADATA_FILES } from '../raft-files.js';
 import { rejectLaterFormat } from './later-format.js';
@@ -88,20 +80,15 @@ export function assessDamage(directory: string): LogDamage | undefined {
  * @throws DqliteError `STATE_FILES`, `DIRECTORY_LOCKED`
  */
 export function discardDamage(directory: string): void {
-  const lock = DirectoryLock.acquire(directory);
-  try {
-    guard(directory, () => {
-      const log = readStoppedNode(directory);
-      const plan = planLog(log);
-      if (plan.hasLostVote) resetVote(directory, log);
-      apply(directory, plan);
-      for (const name of [LOG_RECORD, DAMAGE_MARKER])
-        rmSync(join(directory, name), { force: true });
-      sync(directory);
-    });
-  } finally {
-    lock.release();
-  }
+  using _lock = DirectoryLock.acquire(directory);
+  guard(directory, () => {
+    const log = readStoppedNode(directory);
+    const plan = planLog(log);
+    if (plan.hasLostVote) resetVote(directory, log);
+    apply(directory, plan);
+    for (const name of [LOG_RECORD, DAMAGE_MARKER]) rmSync(join(directory, name), { force: true });
+    sync(directory);
+  });
 }
 
 /** A running node needs no such check: it has opened its files, so any other format number in them is damage. */
@@ -135,20 +122,13 @@ function resetVote(directory: string, { vote, snapshots, segments }: StoredLog):
 }
 
 function sync(path: string): void {
-  const fd = openSync(path, 'r');
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
+  withDescriptor(path, fsyncSync);
 }
 
 function guard<T>(directory: string, work: () => T): T {
   try {
     return work();
   } catch (cause) {
-    if (cause instanceof DqliteError) throw cause;
-    const reason = errorMessage(cause);
-    throw new DqliteError('STATE_FILES', { file: directory, reason }, { cause });
+    throw fileError(directory, cause);
   }
 }

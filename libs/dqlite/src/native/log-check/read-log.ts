@@ -53,32 +53,28 @@ export interface StoredLog {
  * @throws DqliteError `LATER_FORMAT` for a compressed snapshot, whose number `rejectLaterFormat` cannot see
  */
 export function readLog(directory: string, snapshots: 'needed' | 'all'): StoredLog {
-  const files = new OpenFiles(directory);
-  try {
-    // Read the record before the list, so that it is a lower bound on a running node too.
-    files.open(readdirSync(directory).filter((name) => [LOG_RECORD, DAMAGE_MARKER].includes(name)));
-    const record = parseRecord(files.contents(LOG_RECORD));
-    const names = readdirSync(directory).filter((it) => isRaftFile(it) && !it.startsWith('tmp-'));
-    files.open(names);
-    const scanner = new SegmentScanner();
-    return {
-      record,
-      vote: checkVote((name) => files.contents(name), record),
-      // Newest first, because a running node completes a segment before it writes to the next.
-      segments: segmentsOf(names)
-        .toReversed()
-        .map((it) => ({
-          ...it,
-          ...(files.read(it.name, (fd) => scanner.scan(fd)) ?? scanSegment(Buffer.alloc(0))),
-        }))
-        .toReversed(),
-      snapshots: readSnapshots(files, names, snapshots === 'all'),
-      unreadable: files.unreadable,
-      marker: files.contents(DAMAGE_MARKER)?.toString(),
-    };
-  } finally {
-    files.close();
-  }
+  using files = new OpenFiles(directory);
+  // Read the record before the list, so that it is a lower bound on a running node too.
+  files.open(readdirSync(directory).filter((name) => [LOG_RECORD, DAMAGE_MARKER].includes(name)));
+  const record = parseRecord(files.contents(LOG_RECORD));
+  const names = readdirSync(directory).filter((it) => isRaftFile(it) && !it.startsWith('tmp-'));
+  files.open(names);
+  const scanner = new SegmentScanner();
+  return {
+    record,
+    vote: checkVote((name) => files.contents(name), record),
+    // Newest first, because a running node completes a segment before it writes to the next.
+    segments: segmentsOf(names)
+      .toReversed()
+      .map((it) => ({
+        ...it,
+        ...(files.read(it.name, (fd) => scanner.scan(fd)) ?? scanSegment(Buffer.alloc(0))),
+      }))
+      .toReversed(),
+    snapshots: readSnapshots(files, names, snapshots === 'all'),
+    unreadable: files.unreadable,
+    marker: files.contents(DAMAGE_MARKER)?.toString(),
+  };
 }
 
 /**
@@ -161,7 +157,7 @@ class OpenFiles {
     }
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     for (const fd of this.#descriptors.values()) closeSync(fd);
   }
 }
