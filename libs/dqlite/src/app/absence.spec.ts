@@ -1,6 +1,6 @@
 /** Tests when a node concludes that it was removed. */
 import { describe, expect, it } from 'vitest';
-import { observeAbsence, type Absence } from './absence.js';
+import { Absence } from './absence.js';
 
 describe("absence from the leader's member list", () => {
   it.each([
@@ -33,11 +33,9 @@ describe("absence from the leader's member list", () => {
       'it was listed in between',
     ],
   ] as const)('%j -> removed: %s (%s)', (observations, expected, _why) => {
-    let absence: Absence;
+    const absence = new Absence(1000);
     let isRemoved = false;
-    for (const [now, isListed] of observations) {
-      ({ absence, isRemoved } = observeAbsence(absence, isListed, now, { graceMs: 1000 }));
-    }
+    for (const [now, isListed] of observations) isRemoved = absence.observe(isListed, now);
     expect(isRemoved).toBe(expected);
   });
 });

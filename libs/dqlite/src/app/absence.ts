@@ -3,25 +3,19 @@
  * "Membership").
  */
 
-/** When this node was first missing from the leader's member list, in milliseconds on a monotonic clock. */
-export type Absence = { readonly since: number } | undefined;
+export class Absence {
+  /** When this node was first missing from the leader's member list, in milliseconds on a monotonic clock. */
+  #since: number | undefined;
 
-export interface AbsenceOptions {
   /**
-   * How long the node must be missing from the leader's list. This must exceed the election timeout: a partitioned
-   * leader may not know yet that the node was added, and steps down within that time.
+   * @param graceMs how long the node must be missing from the leader's list. This must exceed the election timeout: a
+   * partitioned leader may not know yet that the node was added, and steps down within that time.
    */
-  readonly graceMs: number;
-}
+  constructor(private readonly graceMs: number) {}
 
-/** Updates the state after another check of the leader's list. */
-export function observeAbsence(
-  before: Absence,
-  isListed: boolean,
-  now: number,
-  { graceMs }: AbsenceOptions,
-): { readonly absence: Absence; readonly isRemoved: boolean } {
-  if (isListed) return { absence: undefined, isRemoved: false };
-  const since = before?.since ?? now;
-  return { absence: { since }, isRemoved: now - since >= graceMs };
+  /** Records another check of the leader's list, and returns whether this node was removed. */
+  observe(isListed: boolean, now: number): boolean {
+    this.#since = isListed ? undefined : (this.#since ?? now);
+    return this.#since !== undefined && now - this.#since >= this.graceMs;
+  }
 }

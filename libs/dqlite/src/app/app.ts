@@ -9,29 +9,25 @@ import { REFRESH_INTERVAL_MS, Replica } from '../client/local/replica.js';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
 import { alignedMs } from '../timers.js';
+import { untilAbort } from '../until-abort.js';
 import type { Dial, NodeInfo, NodeRole } from '../values.js';
 import { NodeDirectory, type StartPlan } from './files/index.js';
 import { handOver } from './handover.js';
 import { holdClients } from './hold-clients.js';
-import { considersItselfLeader, leaderKnownTo, dialWithLocal } from './local-node.js';
-import { callLeader, type ClusterView } from './leader-session.js';
+import { callLocalNode } from './local-node.js';
+import { callLeader, retryTransient, type ClusterView } from './leader-session.js';
 import { DeclaredWeight } from './leadership/declared-weight.js';
 import { Leadership } from './leadership/leadership.js';
 import type { MemberContext } from './member-context.js';
-import { MemberStore } from './member-store.js';
-import { NodeReplacement } from './node-replacement.js';
+import { NodeReplacement, restartNode, startNode } from './node-lifecycle.js';
 import { OpenTransactions } from './open-transactions.js';
-import { resolveOptions, type DqliteAppOptions, type ResolvedOptions } from './options.js';
-import { retryTransient } from './retry-transient.js';
+import { resolveOptions, type DqliteAppOptions } from './options.js';
 import { Prober } from './probe.js';
-import { Readiness } from './readiness.js';
 import { resumeAdoption } from './recovery/adoption.js';
 import { removeMember } from './removal.js';
-import { restartNode } from './restart-node.js';
 import { isLeaving, mayStopVoting } from './roles/index.js';
 import { BackgroundLoop } from '../background-loop.js';
 import { RoleManager } from './role-manager.js';
-import { startNode } from './start-node.js';
 import { findSuccessor, untilPromotionIsKnown } from './transfer.js';
 
 /** Options for calls that wait. */
@@ -57,13 +53,11 @@ export class DqliteApp {
   /** @internal */
   readonly nodeReplacement: NodeReplacement;
   readonly #context: MemberContext;
-  readonly #dial: Dial;
-  readonly #readiness = new Readiness();
+  readonly #readiness = Promise.withResolvers<void>();
   readonly #loop: BackgroundLoop;
   readonly #replica: Replica;
   readonly #terms: TermCheck;
   readonly #replicaLoop: BackgroundLoop;
-  readonly #clients: Set<DqliteClient>;
   readonly #transactions = new OpenTransactions((isOpen) =>
     this.#context.options.host.reportTransaction?.(isOpen),
   );
@@ -72,21 +66,17 @@ export class DqliteApp {
   #status: AppStatus = 'open';
   #stopping: Promise<void> | undefined;
 
-  private constructor(
-    context: MemberContext,
-    clients: Set<DqliteClient>,
-    dial: Dial,
-    plan: StartPlan,
-  ) {
+  private constructor(context: MemberContext, plan: StartPlan) {
     this.#context = context;
-    this.#clients = clients;
-    this.#dial = dial;
+    // Prevent an unhandled rejection if no caller waits.
+    this.#readiness.promise.catch(() => undefined);
+    const { address, dial } = context;
     this.nodeReplacement = new NodeReplacement(context, () => this.#pause());
-    const servers = (): readonly NodeInfo[] => context.store.members;
+    const servers = (): readonly NodeInfo[] => context.members;
     const onError = (error: unknown): void => context.emit({ type: 'round-failed', error });
     const retryDelayMs = 1000;
-    this.#replica = new Replica({ address: context.address, dial, servers });
-    this.#terms = new TermCheck({ address: context.address, dial, servers });
+    this.#replica = new Replica({ address, dial, servers });
+    this.#terms = new TermCheck({ address, dial, servers });
     this.#replicaLoop = new BackgroundLoop({
       round: () => this.#replica.refresh().then(() => alignedMs(REFRESH_INTERVAL_MS)),
       retryDelayMs,
@@ -101,23 +91,17 @@ export class DqliteApp {
         this.#readiness.resolve();
         context.emit({ type: 'ready', role });
       },
-      onRemoved: () => this.#stopAfterRemoval(),
+      onRemoved: () => void this.#stopAfterRemoval(),
     });
     this.#loop = new BackgroundLoop({
       round: (signal) => roleManager.run(signal),
       retryDelayMs,
       onError,
     });
-    this.leadership = new Leadership({
-      context,
-      clients,
-      replica: this.#replica,
-      roles: this.#loop,
-    });
+    this.leadership = new Leadership({ context, replica: this.#replica, roles: this.#loop });
     this.#stopWatchingHost = context.options.host.onStatus((status, reason) => {
       context.weight.invalidate();
       if (status !== 'failed') return;
-      const { address } = context;
       const details = { cause: reason };
       const text = reason?.message ?? 'the database process failed';
       this.#readiness.reject(
@@ -134,22 +118,21 @@ export class DqliteApp {
    */
   static async open(given: DqliteAppOptions, { signal }: AppWaitOptions = {}): Promise<DqliteApp> {
     const options = resolveOptions(given);
-    const { host, address } = options;
+    const { host, address, dial: dialOthers } = options;
     await resumeAdoption(options.directory);
     const directory = new NodeDirectory(options.directory);
     const plan = await directory.prepareStart(address, options.join);
     await startNode(options, directory, plan, signal);
-    const dial = dialWithLocal(host, address, options.dial);
-    const store = new MemberStore(directory, plan.servers);
-    const clients = new Set<DqliteClient>();
-    const searchOptions = { dial, servers: () => leaderCandidates(store, options) };
+    const dial: Dial = (to, timeout) =>
+      to === address ? host.dialLocal(timeout) : dialOthers(to, timeout);
+    const searchOptions = { dial, servers: (): NodeInfo[] => leaderCandidates(context) };
     const search = new LeaderSearch(searchOptions);
     const context: MemberContext = {
       id: plan.id,
       address,
       options,
       directory,
-      store,
+      members: plan.servers,
       connector: new LeaderConnector(searchOptions, search),
       search,
       dial,
@@ -161,9 +144,9 @@ export class DqliteApp {
         onFailure: (error) => options.onEvent?.({ type: 'round-failed', error }),
       },
       emit: (event) => options.onEvent?.(event),
-      holdClients: (timeout) => holdClients(clients, timeout),
+      clients: new Set(),
     };
-    const app = new DqliteApp(context, clients, dial, plan);
+    const app = new DqliteApp(context, plan);
     app.#loop.wake();
     return app;
   }
@@ -184,14 +167,17 @@ export class DqliteApp {
 
   /** The cached member list, as a leader last reported it. */
   get knownMembers(): readonly NodeInfo[] {
-    return this.#context.store.members;
+    return this.#context.members;
   }
 
   /**
    * Resolves after the first complete round, when the node is a member and has assumed a vacant role, if there was one.
    */
   async ready(signal?: AbortSignal): Promise<void> {
-    await this.#readiness.wait(signal, `Waiting until the node at ${this.address} is ready`);
+    if (signal === undefined) return this.#readiness.promise;
+    if (await untilAbort(this.#readiness.promise, signal)) return;
+    const what = `Waiting until the node at ${this.address} is ready`;
+    throw new DqliteError('ABORTED', { what }, { cause: signal.reason });
   }
 
   /** The leader, or `undefined` if none is found within 20 s. */
@@ -225,7 +211,9 @@ export class DqliteApp {
   /** Whether this node considers itself the leader. A partitioned leader still does for up to two election timeouts. */
   async isLeader(signal?: AbortSignal): Promise<boolean> {
     this.#checkOpen();
-    return considersItselfLeader(this.#dial, this.address, this.id, signal);
+    const { id } = this;
+    // A node that does not respond in time does not count as the leader.
+    return (await this.#localLeader(signal).catch(() => undefined))?.id === id;
   }
 
   /**
@@ -235,7 +223,7 @@ export class DqliteApp {
    */
   async knownLeader(signal?: AbortSignal): Promise<string | undefined> {
     this.#checkOpen();
-    return (await leaderKnownTo(this.#dial, this.address, signal))?.address;
+    return (await this.#localLeader(signal))?.address;
   }
 
   /**
@@ -246,7 +234,8 @@ export class DqliteApp {
     options: Omit<DqliteClientOptions, 'dial' | 'servers' | 'database'> = {},
   ): DqliteClient {
     this.#checkOpen();
-    const servers = () => leaderCandidates(this.#context.store, this.#context.options);
+    const { dial, search, clients } = this.#context;
+    const servers = () => leaderCandidates(this.#context);
     const onTransaction = (isOpen: boolean): void => {
       this.#transactions.changed(isOpen);
       options.onTransaction?.(isOpen);
@@ -254,18 +243,12 @@ export class DqliteApp {
     // Give a client with its own timing its own search, because it cannot share the member's.
     const timing = options.attemptTimeoutMs ?? options.staggerMs ?? options.maxBackoffMs;
     const client = new DqliteClient(
-      {
-        ...options,
-        dial: this.#dial,
-        servers,
-        database,
-        onTransaction,
-      },
+      { ...options, dial, servers, database, onTransaction },
       this.#replica,
-      timing === undefined ? this.#context.search : undefined,
+      timing === undefined ? search : undefined,
       this.#terms,
     );
-    this.#clients.add(client);
+    clients.add(client);
     return client;
   }
 
@@ -330,7 +313,7 @@ export class DqliteApp {
         findSuccessor(this.#context, session, id, timeout),
       );
       if (successor !== undefined) await untilPromotionIsKnown(this.#context, successor, timeout);
-      const resumeClients = await this.#context.holdClients(timeout);
+      const resumeClients = await holdClients(this.#context.clients, timeout);
       try {
         await this.#request(timeout, (session) => session.transfer(id ?? successor?.id ?? 0n));
       } finally {
@@ -402,20 +385,18 @@ export class DqliteApp {
   async #stopAll(): Promise<void> {
     this.#stopWatchingHost();
     await Promise.all([this.leadership.close(), this.#loop.stop()]);
-    this.#context.search.close();
-    const closed = await Promise.allSettled([...this.#clients].map((client) => client.close()));
+    const { search, clients, options } = this.#context;
+    search.close();
+    const closed = await Promise.allSettled([...clients].map((client) => client.close()));
     await this.#terms.close();
     this.#replica.close();
     await this.#replicaLoop.stop();
-    await this.#context.options.host.stop();
+    await options.host.stop();
     for (const result of closed) if (result.status === 'rejected') throw result.reason;
   }
 
-  /**
-   * Stops the node permanently after its removal. It cannot wait for the stop, because the calling round must end
-   * first.
-   */
-  #stopAfterRemoval(): void {
+  /** Stops the node permanently. The round that detected the removal must not wait, because it has to end first. */
+  async #stopAfterRemoval(): Promise<void> {
     if (this.#status !== 'open') return;
     this.#status = 'removed';
     const context = this.#context;
@@ -427,14 +408,17 @@ export class DqliteApp {
         context.emit({ type: 'round-failed', error });
       }
     };
-    const leaving = async (): Promise<void> => {
-      await attempt(() => context.directory.markRemoved());
-      // A removed node must stop even if the marker could not be written.
-      await attempt(() => this.#stop());
-      context.emit({ type: 'removed' });
-      for (const listener of this.#removalListeners) await attempt(listener);
-    };
-    void leaving();
+    await attempt(() => context.directory.markRemoved());
+    // A removed node must stop even if the marker could not be written.
+    await attempt(() => this.#stop());
+    context.emit({ type: 'removed' });
+    for (const listener of this.#removalListeners) await attempt(listener);
+  }
+
+  /** The leader that this node follows, if any. */
+  #localLeader(signal?: AbortSignal): Promise<Pick<NodeInfo, 'id' | 'address'> | undefined> {
+    const wait = { signal, deadlineMs: 2000 };
+    return callLocalNode(this.#context.options, wait, (node) => node.leader(wait));
   }
 
   #request<T>(
@@ -483,7 +467,7 @@ export class DqliteApp {
 }
 
 /** The known members, then the discovered addresses. Those count as spares, so they are polled last. */
-function leaderCandidates({ members }: MemberStore, { discover }: ResolvedOptions): NodeInfo[] {
+function leaderCandidates({ members, options: { discover } }: MemberContext): NodeInfo[] {
   const discovered = discover().map((address): NodeInfo => ({ id: 0n, address, role: 'spare' }));
   return [...members, ...discovered];
 }

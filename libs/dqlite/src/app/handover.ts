@@ -1,13 +1,17 @@
 /** Transfers this node's role and leadership to other members before it stops. */
 import { anySignal } from '../any-signal.js';
-import { isDqliteError } from '../errors/index.js';
+import { DqliteError, isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep } from '../timers.js';
-import { callLeader, type LeaderSession } from './leader-session.js';
-import { takeStep, type MemberContext } from './member-context.js';
-import { retryTransient } from './retry-transient.js';
-import { untilQuorumLost } from './quorum-watch.js';
-import { decideSuccession, LEAVING_WEIGHT, mayRetire, type MemberState } from './roles/index.js';
+import { callLeader, retryTransient, type LeaderSession } from './leader-session.js';
+import { storeMembers, takeStep, type MemberContext } from './member-context.js';
+import {
+  decideSuccession,
+  LEAVING_WEIGHT,
+  mayRetire,
+  quorumOf,
+  type MemberState,
+} from './roles/index.js';
 import { stepDown } from './transfer.js';
 
 /** Timeout for setting the local node's weight. */
@@ -16,6 +20,9 @@ const WEIGHT_TIMEOUT_MS = 1_000;
 const PROBE_INTERVAL_MS = 250;
 /** The leader tries the candidates in order, so it rarely gets beyond the first few of a large cluster's spares. */
 const WATCHED_CANDIDATES = 4;
+/** How many checks of the quorum in a row must agree, because a node may only be restarting. */
+const QUORUM_CHECKS = 2;
+const QUORUM_INTERVAL_MS = 500;
 
 /**
  * Promotes a successor, transfers leadership, and demotes this node, as far as other members can take over. A node that
@@ -45,6 +52,27 @@ export async function handOver(context: MemberContext, signal: AbortSignal): Pro
   } finally {
     watching.abort();
     await watched;
+  }
+}
+
+/**
+ * Resolves with a `NO_LEADER` error once fewer than a quorum of the voters respond. The voters come from this node's
+ * own log, because a promotion counts as soon as it is in the log, even if the promoted node never confirmed it.
+ *
+ * @param signal - stops the watch, which then rejects
+ */
+async function untilQuorumLost(context: MemberContext, signal: AbortSignal): Promise<DqliteError> {
+  const { address, prober } = context;
+  for (let agreed = 0; ;) {
+    await sleep(QUORUM_INTERVAL_MS, { signal });
+    const members = (await prober.membersKnownTo(address, signal)) ?? context.members;
+    const voters = members.filter(({ role }) => role === 'voter');
+    const online = (await prober.probe(voters, signal)).filter((voter) => voter.online).length;
+    agreed = online < quorumOf(voters.length) ? agreed + 1 : 0;
+    if (agreed < QUORUM_CHECKS) continue;
+    const servers = voters.map((voter) => voter.address).join(', ') || 'no servers';
+    const reason = `only ${online} of ${voters.length} voters respond, which is not a quorum`;
+    return new DqliteError('NO_LEADER', { servers, reason });
   }
 }
 
@@ -110,10 +138,10 @@ async function untilCandidateStops(
 }
 
 /** Refreshes the cached voters, which the quorum check uses while this node looks for the next leader. Best effort. */
-async function refreshMembers({ store }: MemberContext, session: LeaderSession): Promise<void> {
+async function refreshMembers(context: MemberContext, session: LeaderSession): Promise<void> {
   try {
     const view = await session.view();
-    if (view !== undefined) await store.update(view.members);
+    if (view !== undefined) await storeMembers(context, view.members);
   } catch {
     // The promotion has succeeded, so this failure must not cause a retry.
   }

@@ -28,7 +28,9 @@ export async function holdClients(
     client
       .hold({ signal, deadlineMs: HOLD_TIMEOUT_MS })
       .catch(() => lockWrites(client, new Deadline({ signal, deadlineMs: LOCK_TIMEOUT_MS })));
-  return resumeOf(await Promise.allSettled(used(clients).map(hold)));
+  // Holding an unused database would create it.
+  const used = [...clients].filter((client) => client.pool.hasOpenedDatabase);
+  return resumeOf(await Promise.allSettled(used.map(hold)));
 }
 
 /** Like {@link holdClients}, but if work does not finish in time, it rejects and blocks nothing. */
@@ -45,11 +47,6 @@ export function pauseReads(clients: Iterable<DqliteClient>): Promise<Resume> {
 /** Whether a call has already taken longer than a drain would wait. */
 export function hasLongCall(clients: Iterable<DqliteClient>): boolean {
   return [...clients].some((client) => client.pool.longestUseMs > DRAIN_TIMEOUT_MS);
-}
-
-/** The clients that have opened their database. Holding an unused database would create it. */
-function used(clients: Iterable<DqliteClient>): DqliteClient[] {
-  return [...clients].filter((client) => client.pool.hasOpenedDatabase);
 }
 
 async function allOrNone(holds: readonly Promise<() => unknown>[]): Promise<Resume> {

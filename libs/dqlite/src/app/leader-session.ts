@@ -1,5 +1,5 @@
 /** A connection to the leader for reading and changing the membership. */
-import { isDqliteError } from '../errors/index.js';
+import { isDqliteError, LEADER_LOST } from '../errors/index.js';
 import type { DqliteConnection, LeaderConnector } from '../client/index.js';
 import { IdleConnections } from '../client/leader/idle-connections.js';
 import { MAX_LAG_MS, storesInTime, type FollowerProgress } from '../client/leader/replication.js';
@@ -14,6 +14,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** A promotion waits until the node has the whole log (dqlite-protocol.md, "Membership"). */
 const PROMOTION_TIMEOUT_MS = 60_000;
 const LOAD_POLL_MS = 50;
+const RETRY_DELAY_MS = 250;
 const NOT_PROBED = { online: false, failureDomain: 0n, weight: 0n };
 
 /** The cluster as the leader reports it. */
@@ -44,6 +45,25 @@ export async function callLeader<T>(
     throw error;
   } finally {
     session.close();
+  }
+}
+
+/**
+ * Runs `work` until it succeeds, `signal` aborts, or it fails permanently. Elections, lost connections and changes in
+ * progress are transient. `work` must reread the cluster's state each time, because an attempt whose response was lost
+ * may have succeeded.
+ */
+export async function retryTransient<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      const isTransient = isDqliteError(error, ...LEADER_LOST, 'OUTCOME_UNKNOWN', 'BUSY');
+      if (signal.aborted || !isTransient) throw error;
+      await sleep(RETRY_DELAY_MS, { signal }).catch(() => {
+        throw error;
+      });
+    }
   }
 }
 

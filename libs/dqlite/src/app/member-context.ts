@@ -1,12 +1,12 @@
 /** The dependencies that a member's cluster operations share. */
-import type { LeaderConnector } from '../client/index.js';
+import { isDeepStrictEqual } from 'node:util';
+import type { DqliteClient, LeaderConnector } from '../client/index.js';
 import type { LeaderSearch } from '../client/leader/leader-search.js';
 import type { Dial, NodeInfo } from '../values.js';
 import type { NodeDirectory } from './files/index.js';
 import type { LeaderSession } from './leader-session.js';
 import type { DeclaredWeight } from './leadership/declared-weight.js';
 import type { LeadershipPolicy } from './leadership/policy.js';
-import type { MemberStore } from './member-store.js';
 import type { AppEvent, ResolvedOptions } from './options.js';
 import type { Prober } from './probe.js';
 import type { MemberState, RoleStep, RoleTargets } from './roles/index.js';
@@ -18,7 +18,8 @@ export interface MemberContext {
   readonly address: string;
   readonly options: ResolvedOptions;
   readonly directory: NodeDirectory;
-  readonly store: MemberStore;
+  /** The member list that a leader last reported, as in `cluster.yaml`. Change it with {@link storeMembers}. */
+  members: readonly NodeInfo[];
   readonly connector: LeaderConnector;
   /** The search of `connector`, which the member's clients share. */
   readonly search: LeaderSearch;
@@ -28,11 +29,17 @@ export interface MemberContext {
   readonly weight: DeclaredWeight;
   policy: LeadershipPolicy;
   readonly emit: (event: AppEvent) => void;
-  /**
-   * Blocks this app's clients, and writers on all members, until the returned function is called. It waits only a
-   * limited time for work in flight.
-   */
-  readonly holdClients: (signal: AbortSignal) => Promise<() => Promise<void>>;
+  readonly clients: Set<DqliteClient>;
+}
+
+/** Stores a newer member list. The file is written only if the list has changed. */
+export async function storeMembers(
+  context: MemberContext,
+  members: readonly NodeInfo[],
+): Promise<void> {
+  if (isDeepStrictEqual(members, context.members)) return;
+  await context.directory.writeServers(members);
+  context.members = members;
 }
 
 /** The target number of members in each role. */

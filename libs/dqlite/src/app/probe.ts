@@ -61,12 +61,6 @@ export class Prober {
     });
   }
 
-  /** Whether a node sees itself as a voter. False if it does not respond in time. */
-  async knowsItIsVoter({ id, address }: NodeInfo, signal: AbortSignal): Promise<boolean> {
-    const members = await this.membersKnownTo(address, signal);
-    return members?.some((member) => member.id === id && member.role === 'voter') === true;
-  }
-
   /**
    * The configuration in a node's own log, whether committed or not. `undefined` if the node does not respond in time.
    */

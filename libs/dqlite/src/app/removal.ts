@@ -1,9 +1,8 @@
 /** Removes a member from the cluster, one safe step at a time (dqlite-protocol.md, "Membership"). */
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { sleep } from '../timers.js';
-import { callLeader, type LeaderSession } from './leader-session.js';
+import { callLeader, retryTransient, type LeaderSession } from './leader-session.js';
 import { takeStep, targetsFor, type MemberContext } from './member-context.js';
-import { retryTransient } from './retry-transient.js';
 import { decideRemoval, type Departure } from './roles/index.js';
 import { transferLeadership } from './transfer.js';
 

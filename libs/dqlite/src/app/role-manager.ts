@@ -4,9 +4,9 @@ import { anySignal } from '../any-signal.js';
 import { isDqliteError } from '../errors/index.js';
 import { isSmallCluster } from '../cluster-size.js';
 import type { NodeInfo } from '../values.js';
-import { observeAbsence, type Absence } from './absence.js';
+import { Absence } from './absence.js';
 import { callLeader, type ClusterView, type LeaderSession } from './leader-session.js';
-import { takeStep, targetsFor, type MemberContext } from './member-context.js';
+import { storeMembers, takeStep, targetsFor, type MemberContext } from './member-context.js';
 import {
   awaitedStandBys,
   decideAdjust,
@@ -49,7 +49,7 @@ export class RoleManager {
   readonly #options: RoleManagerOptions;
   #isJoining: boolean;
   #isReady = false;
-  #absence: Absence;
+  readonly #absence: Absence;
   /** The members that were listed in the previous round. Any other member has just joined. */
   #settled: ReadonlySet<bigint> = new Set();
 
@@ -59,6 +59,8 @@ export class RoleManager {
   constructor(options: RoleManagerOptions) {
     this.#options = options;
     this.#isJoining = options.joining;
+    const { networkLatencyMs } = options.context.options;
+    this.#absence = new Absence(2 * ELECTION_TIMEOUT_LATENCIES * networkLatencyMs);
   }
 
   /** Runs one round, and returns the milliseconds until the next. */
@@ -71,7 +73,7 @@ export class RoleManager {
     if (view === undefined) return RETRY_MS;
     if (!this.#isReady) {
       this.#isReady = true;
-      this.#options.onReady(selfOf(view, context.id));
+      this.#options.onReady(view.members.find(({ id }) => id === context.id) ?? view.leader);
     } else {
       await this.#callHook(view, signal);
     }
@@ -87,14 +89,16 @@ export class RoleManager {
     if (this.#isJoining) await this.#join(session);
     const view = await session.view();
     if (view === undefined) return undefined;
-    if (!this.#checkMembership(view)) return undefined;
-    await context.store.update(view.members);
     const listed = new Set(view.members.map(({ id }) => id));
+    const isListed = listed.has(context.id);
+    if (this.#absence.observe(isListed, performance.now())) this.#options.onRemoved();
+    if (!isListed) return undefined;
+    await storeMembers(context, view.members);
     const isChanged = await this.#changeRoles(session, view, signal);
     this.#settled = listed;
     if (!isChanged) return view;
     const changed = await session.view();
-    if (changed !== undefined) await context.store.update(changed.members);
+    if (changed !== undefined) await storeMembers(context, changed.members);
     return changed ?? view;
   }
 
@@ -149,17 +153,6 @@ export class RoleManager {
     await directory.markJoined();
     this.#isJoining = false;
     emit({ type: 'joined', leader: session.address });
-  }
-
-  /** Whether the leader lists this node. Reports a removal once the node has been missing for long enough. */
-  #checkMembership(view: ClusterView): boolean {
-    const { id, options } = this.#options.context;
-    const isListed = view.members.some((member) => member.id === id);
-    const graceMs = 2 * ELECTION_TIMEOUT_LATENCIES * options.networkLatencyMs;
-    const observed = observeAbsence(this.#absence, isListed, performance.now(), { graceMs });
-    this.#absence = observed.absence;
-    if (observed.isRemoved) this.#options.onRemoved();
-    return isListed;
   }
 
   /**
@@ -243,7 +236,7 @@ export class RoleManager {
   ): Promise<boolean> {
     const { context } = this.#options;
     // Enough for any adjustment. If the cluster keeps changing meanwhile, the next round continues.
-    const maxChanges = 4 * context.store.members.length;
+    const maxChanges = 4 * context.members.length;
     for (let changes = 0; changes < maxChanges; changes += 1) {
       signal.throwIfAborted();
       const view = await session.states();
@@ -288,8 +281,4 @@ export class RoleManager {
       emit({ type: 'hook-failed', error });
     }
   }
-}
-
-function selfOf(view: ClusterView, id: bigint): NodeInfo {
-  return view.members.find((member) => member.id === id) ?? view.leader;
 }

@@ -5,9 +5,9 @@ import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep } from '../timers.js';
 import type { NodeInfo } from '../values.js';
-import { callLeader, type LeaderSession } from './leader-session.js';
+import { holdClients } from './hold-clients.js';
+import { callLeader, retryTransient, type LeaderSession } from './leader-session.js';
 import type { MemberContext } from './member-context.js';
-import { retryTransient } from './retry-transient.js';
 import { rankSuccessors } from './roles/leader-rank.js';
 
 /** How long to wait for a promoted node to learn of its promotion, and the interval between polls. */
@@ -79,7 +79,7 @@ export async function transferLeadership(
   const [first] = candidates;
   if (first === undefined) return false;
   await untilPromotionIsKnown(context, first, signal);
-  const resumeClients = await context.holdClients(signal);
+  const resumeClients = await holdClients(context.clients, signal);
   try {
     for (const { id, address } of candidates) {
       try {
@@ -106,7 +106,9 @@ export async function untilPromotionIsKnown(
   signal: AbortSignal,
 ): Promise<void> {
   const timeout = anySignal(signal, timeLimit(PROMOTION_WAIT_MS));
-  while (!timeout.aborted && !(await prober.knowsItIsVoter(successor, timeout))) {
+  while (!timeout.aborted) {
+    const members = await prober.membersKnownTo(successor.address, timeout);
+    if (members?.some(({ id, role }) => id === successor.id && role === 'voter')) return;
     await sleep(PROMOTION_POLL_MS, { signal: timeout }).catch(() => undefined);
   }
 }

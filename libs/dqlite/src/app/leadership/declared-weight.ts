@@ -1,5 +1,5 @@
 /** Publishes this member's rank as its node's weight, which members of every release can read. */
-import { declareWeight } from '../local-node.js';
+import { callLocalNode } from '../local-node.js';
 import type { ResolvedOptions } from '../options.js';
 
 const TIMEOUT_MS = 5_000;
@@ -21,11 +21,11 @@ export class DeclaredWeight {
     this.#wanted = weight;
     if (this.#declared === weight) return;
     this.#declared = undefined;
-    const { host, address } = this.#options;
+    const wait = { signal, deadlineMs: TIMEOUT_MS };
     const isAlone = this.#requests === 0;
     this.#requests += 1;
     try {
-      await declareWeight(host, address, weight, { signal, deadlineMs: TIMEOUT_MS });
+      await callLocalNode(this.#options, wait, (node) => node.weight(weight, wait));
       // Concurrent requests can arrive in any order, so the next call repeats them.
       if (isAlone && this.#wanted === weight) this.#declared = weight;
     } finally {

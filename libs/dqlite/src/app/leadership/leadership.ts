@@ -1,14 +1,13 @@
 /** The one loop that transfers leadership by itself, and only to a voter with a strictly better rank. See DESIGN.md. */
 import { anySignal } from '../../any-signal.js';
 import { BackgroundLoop } from '../../background-loop.js';
-import type { DqliteClient } from '../../client/index.js';
 import { IdleConnections } from '../../client/leader/idle-connections.js';
 import { storesInTime } from '../../client/leader/replication.js';
 import type { Replica } from '../../client/local/replica.js';
 import { timeLimit } from '../../time-limit.js';
 import { alignedMs, performance } from '../../timers.js';
 import type { NodeInfo } from '../../values.js';
-import { drainClients, hasLongCall, pauseReads } from '../hold-clients.js';
+import { drainClients, hasLongCall, holdClients, pauseReads } from '../hold-clients.js';
 import { callLeader, type LeaderSession } from '../leader-session.js';
 import type { MemberContext } from '../member-context.js';
 import { UNFIT_WEIGHT } from '../roles/index.js';
@@ -28,7 +27,6 @@ const MAX_BACKOFF_MS = { required: 60_000, optional: 600_000 };
 
 export interface LeadershipDeps {
   readonly context: MemberContext;
-  readonly clients: ReadonlySet<DqliteClient>;
   readonly replica: Pick<Replica, 'isLeader' | 'reachesQuorum'>;
   /** The loop that adjusts roles. It runs until a successor has caught up, because it may have to promote that voter. */
   readonly roles: Pick<BackgroundLoop, 'pause'>;
@@ -85,12 +83,12 @@ export class Leadership {
 
   /** Whether a call has been running for so long that {@link pauseReads} would probably time out. */
   get isBusy(): boolean {
-    return hasLongCall(this.#deps.clients);
+    return hasLongCall(this.#deps.context.clients);
   }
 
   /** See {@link pauseReads}. */
   pauseReads(): Promise<() => Promise<void>> {
-    return pauseReads(this.#deps.clients);
+    return pauseReads(this.#deps.context.clients);
   }
 
   async close(): Promise<void> {
@@ -166,7 +164,7 @@ export class Leadership {
   async #stepDown(round: Round, weight: bigint): Promise<void> {
     const { context } = this.#deps;
     await this.#attempt(round, { weight }, this.#required, (successor) =>
-      this.#transfer(round, successor, () => context.holdClients(round.signal)),
+      this.#transfer(round, successor, () => holdClients(context.clients, round.signal)),
     );
   }
 
@@ -185,7 +183,7 @@ export class Leadership {
       this.#optional,
       (successor) => {
         if (this.isBusy) throw new Error('A long query or transaction is running on the leader');
-        const drain = () => drainClients(this.#deps.clients);
+        const drain = () => drainClients(this.#deps.context.clients);
         const transfer = (): Promise<void> => this.#transfer(round, successor, drain);
         return preference.whileOthersPause(successor.address, transfer, signal);
       },
@@ -227,11 +225,11 @@ export class Leadership {
   async #transfer(
     { session }: Round,
     { id, address }: NodeInfo,
-    holdClients: () => Promise<() => Promise<void>>,
+    hold: () => Promise<() => Promise<void>>,
   ): Promise<void> {
     const resumeRoles = await this.#deps.roles.pause();
     try {
-      const resumeClients = await holdClients();
+      const resumeClients = await hold();
       await session.transfer(id).finally(resumeClients);
     } finally {
       resumeRoles();

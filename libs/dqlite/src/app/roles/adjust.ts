@@ -1,6 +1,7 @@
 /** The leader's role adjustment, which changes one role at a time. */
 import {
   countDomains,
+  demoteOfflineVoter,
   loadLog,
   orderForDemotion,
   orderForPromotion,
@@ -19,7 +20,6 @@ import {
   type RoleTargets,
 } from './cluster-state.js';
 import { isVoteRedundant, mayAddVoter } from './guards.js';
-import { demoteOfflineVoter } from './offline-voters.js';
 
 /** Further spares load the log while the first choice is behind, but each costs the leader a copy of the database. */
 const MAX_LOADING = 3;

@@ -1,6 +1,7 @@
-/** Orders the candidates for a promotion or a demotion by failure domain and weight. */
+/** Selects and orders the candidates for a promotion or a demotion by failure domain and weight. */
 import type { NodeRole } from '../../values.js';
-import { lacksLog, promotable, type MemberState, type RoleStep } from './cluster-state.js';
+import { holders, lacksLog, promotable, type MemberState, type RoleStep } from './cluster-state.js';
+import { mayStopVoting } from './guards.js';
 
 const byBigint = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0);
 
@@ -75,4 +76,19 @@ export function stepOf(
   reason: string,
 ): RoleStep | undefined {
   return candidates.length === 0 ? undefined : { role, candidates, reason };
+}
+
+/**
+ * The demotion of an offline voter, or `undefined` if none can be demoted safely.
+ *
+ * @param leaderId - never demoted, because a leader may be slow to respond to a probe and still be leading
+ */
+export function demoteOfflineVoter(
+  members: readonly MemberState[],
+  leaderId: bigint,
+): RoleStep | undefined {
+  const lost = holders(members, 'voter').filter(
+    (voter) => !voter.online && voter.id !== leaderId && mayStopVoting(members, voter),
+  );
+  return stepOf('spare', orderForDemotion(lost, lost), 'a voter is offline');
 }

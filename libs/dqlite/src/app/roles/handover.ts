@@ -1,8 +1,7 @@
 /** Decides which members take over from a node that is about to stop. */
-import { orderForPromotion, stepOf, voterCandidates } from './candidates.js';
+import { demoteOfflineVoter, orderForPromotion, stepOf, voterCandidates } from './candidates.js';
 import { promotable, type MemberState, type RoleStep } from './cluster-state.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
-import { demoteOfflineVoter } from './offline-voters.js';
 
 /**
  * The promotion that gives the role of `selfId` to another node, or `undefined` if it is a spare or has no replacement.

@@ -1,5 +1,5 @@
 /** Plans the removal of a member as a sequence of safe single steps (dqlite-protocol.md, "Membership"). */
-import { voterCandidates } from './candidates.js';
+import { demoteOfflineVoter, voterCandidates } from './candidates.js';
 import {
   attainableVoters,
   onlineHolders,
@@ -8,7 +8,6 @@ import {
 } from './cluster-state.js';
 import { rankSuccessors } from './leader-rank.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
-import { demoteOfflineVoter } from './offline-voters.js';
 
 /** A step that demotes or removes a member. */
 export type Departure =
