@@ -1,6 +1,5 @@
 /** Classifies a statement: everything that the client must know about it before sending it. */
 import { LRUCache } from 'lru-cache';
-import { DqliteError } from '../errors/index.js';
 import {
   type InsertKind,
   insertKind,
@@ -13,7 +12,7 @@ import { splitStatements, type StatementText } from './split-statements.js';
 import { outsideParentheses } from './sql-lists.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
 import { statementEffect, type StatementEffect, WRITE_VERBS } from './statement-effect.js';
-import { findUnsafe } from './unsafe-statements.js';
+import { refuse, rejectUnsafe } from './unsafe-statements.js';
 
 /** A classified statement. */
 export interface Statement extends StatementEffect {
@@ -65,11 +64,8 @@ export function classify(sql: string): Statement {
   const statements = classifyAll(sql);
   const [only] = statements;
   if (only === undefined || statements.length > 1) {
-    throw new DqliteError('STATEMENT_REFUSED', {
-      statement:
-        only === undefined ? 'An empty string' : `A string of ${statements.length} statements`,
-      reason: 'exactly one statement is expected here; dqlite would ignore the others',
-    });
+    const given = only ? `A string of ${statements.length} statements` : 'An empty string';
+    refuse(given, 'exactly one statement is expected here; dqlite would ignore the others');
   }
   return only;
 }
@@ -84,10 +80,7 @@ export function classifyAll(sql: string): readonly Statement[] {
   const cached = cache.get(sql);
   if (cached !== undefined) return cached;
   if (sql.includes('\0')) {
-    throw new DqliteError('STATEMENT_REFUSED', {
-      statement: 'A statement with a NUL character',
-      reason: 'dqlite would ignore everything after it',
-    });
+    refuse('A statement with a NUL character', 'dqlite would ignore everything after it');
   }
   const statements = splitStatements(sql).map(describe);
   // Do not cache a script. It is classified only once, and may have as many statements as a dump has rows.
@@ -96,8 +89,7 @@ export function classifyAll(sql: string): readonly Statement[] {
 }
 
 function describe({ sql, tokens }: StatementText): Statement {
-  const unsafe = findUnsafe(tokens);
-  if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
+  rejectUnsafe(tokens);
   const effect = statementEffect({ sql, tokens });
   const { kind, verb, action = '', target } = effect;
   const followsSchema = tokens.some((_, i) => isStar(tokens, i));
@@ -126,7 +118,10 @@ function describe({ sql, tokens }: StatementText): Statement {
 
 /** Whether the token is a `*` that selects columns. A multiplication must not match, or it would not be batched. */
 function isStar(tokens: readonly Token[], i: number): boolean {
-  return isPunctuation(tokens[i], '*') && precedesColumn(tokens[i - 1]);
+  if (!isPunctuation(tokens[i], '*')) return false;
+  const previous = tokens[i - 1];
+  if (previous?.kind === 'word') return COLUMN_LIST_KEYWORDS.has(previous.text);
+  return isPunctuation(previous, ',') || isPunctuation(previous, '.');
 }
 
 /**
@@ -142,9 +137,4 @@ function compilesWithAnyColumns(verb: string, tokens: readonly Token[]): boolean
     if (token.kind !== 'number') return !isStar(tokens, i) || outermost.has(token);
     return by === -1 || i < by || isWord(tokens[i - 1], 'LIMIT') || isWord(tokens[i - 1], 'OFFSET');
   });
-}
-
-function precedesColumn(token: Token | undefined): boolean {
-  if (token?.kind === 'word') return COLUMN_LIST_KEYWORDS.has(token.text);
-  return isPunctuation(token, ',') || isPunctuation(token, '.');
 }

@@ -2,6 +2,7 @@
  * Statements that corrupt or crash a dqlite server, or only appear to work. The client never sends them
  * (dqlite-protocol.md, rule 5).
  */
+import { DqliteError } from '../errors/index.js';
 import { pragmaOf } from './pragma.js';
 import { isWord, type Token } from './sql-tokens.js';
 
@@ -24,35 +25,28 @@ const UNSAFE_SETTERS: ReadonlyMap<string, string> = new Map([
 /** The values of `cache_spill` that keep it off, as every connection requires (rule 3). */
 const OFF = /^(?:0|off|no|false)\b/i;
 
-/** Returns the parameters of a STATEMENT_REFUSED error if the statement is unsafe, and otherwise undefined. */
-export function findUnsafe(
-  tokens: readonly Token[],
-): { statement: string; reason: string } | undefined {
+/** @throws DqliteError STATEMENT_REFUSED if the statement is unsafe */
+export function rejectUnsafe(tokens: readonly Token[]): void {
   const inner = withoutExplain(tokens);
   const verb = inner[0];
-  if (isWord(verb, 'VACUUM')) return { statement: 'VACUUM', reason: BREAKS_SNAPSHOTS };
-  if (isWord(verb, 'ATTACH')) return { statement: 'ATTACH', reason: CRASHES_SERVER };
-  if (isWord(verb, 'DETACH')) {
-    return { statement: 'DETACH', reason: 'a connection has one database' };
-  }
-  return isWord(verb, 'PRAGMA') ? findUnsafePragma(inner) : undefined;
-}
-
-function findUnsafePragma(
-  tokens: readonly Token[],
-): { statement: string; reason: string } | undefined {
-  const { name, argument } = pragmaOf(tokens);
-  const statement = `PRAGMA ${name.toLowerCase()}`;
-  if (name === 'WAL_CHECKPOINT') return { statement, reason: CRASHES_SERVER };
-  if (name === 'DELETE_DATABASE') {
-    return { statement, reason: 'it would delete the database on all members' };
-  }
-  if (argument === undefined) return undefined;
+  if (isWord(verb, 'VACUUM')) refuse('VACUUM', BREAKS_SNAPSHOTS);
+  if (isWord(verb, 'ATTACH')) refuse('ATTACH', CRASHES_SERVER);
+  if (isWord(verb, 'DETACH')) refuse('DETACH', 'a connection has one database');
+  if (!isWord(verb, 'PRAGMA')) return;
+  const { name, argument } = pragmaOf(inner);
+  const pragma = `PRAGMA ${name.toLowerCase()}`;
+  if (name === 'WAL_CHECKPOINT') refuse(pragma, CRASHES_SERVER);
+  if (name === 'DELETE_DATABASE') refuse(pragma, 'it would delete the database on all members');
+  if (argument === undefined) return;
   if (name === 'CACHE_SPILL' && !OFF.test(argument)) {
-    return { statement, reason: 'large transactions fail when pages spill' };
+    refuse(pragma, 'large transactions fail when pages spill');
   }
   const reason = UNSAFE_SETTERS.get(name);
-  return reason === undefined ? undefined : { statement: `${statement} with a value`, reason };
+  if (reason !== undefined) refuse(`${pragma} with a value`, reason);
+}
+
+export function refuse(statement: string, reason: string): never {
+  throw new DqliteError('STATEMENT_REFUSED', { statement, reason });
 }
 
 /** Some pragmas act while they are compiled, so EXPLAIN does not make them harmless. */

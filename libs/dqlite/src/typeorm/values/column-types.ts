@@ -108,23 +108,16 @@ function toForm(value: unknown, form: IntegerForm, column: ColumnMetadata): unkn
   // Parse a string, because TypeORM's query cache stores a large integer as a string.
   if (form === 'bigint' && typeof value === 'string' && /^-?\d+$/.test(value)) return BigInt(value);
   if (typeof value !== 'number' && typeof value !== 'bigint') return value;
-  switch (form) {
-    case 'bigint':
-      return typeof value === 'number' && !Number.isInteger(value) ? value : BigInt(value);
-    case 'string':
-      return `${value}`;
-    case 'unknown':
-      return typeof value === 'bigint' ? `${value}` : value;
-    case 'number':
-      if (typeof value === 'bigint') {
-        if (BigInt(Number(value)) === value) return Number(value);
-        throw new DqliteError('MISUSE', {
-          what: `The column ${column.propertyPath}`,
-          reason: `it holds ${value}, which a number cannot represent exactly; declare the property as bigint`,
-        });
-      }
-      return value;
-  }
+  if (form === 'bigint')
+    return typeof value === 'number' && !Number.isInteger(value) ? value : BigInt(value);
+  if (form === 'string') return `${value}`;
+  if (typeof value === 'number') return value;
+  if (form === 'unknown') return `${value}`;
+  if (BigInt(Number(value)) === value) return Number(value);
+  throw new DqliteError('MISUSE', {
+    what: `The column ${column.propertyPath}`,
+    reason: `it holds ${value}, which a number cannot represent exactly; declare the property as bigint`,
+  });
 }
 
 /** The TypeScript type in which the column returns an integer beyond 2^53. */

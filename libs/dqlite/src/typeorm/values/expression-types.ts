@@ -169,13 +169,9 @@ function numericType(operands: readonly MaybeType[], scale: number, database: Di
   const has = (type: string): boolean => operands.some((it) => it?.declaration.type === type);
   if (!has('decimal'))
     return integerType({ database, name, type: has('bigint') ? 'bigint' : 'integer' });
+  const decimal = { database, name, type: 'decimal', scale: scale < Infinity ? scale : undefined };
   // Like a sum, the result needs the error of floating-point arithmetic removed.
-  return totalType('SUM', {
-    database,
-    name,
-    type: 'decimal',
-    scale: scale < Infinity ? scale : undefined,
-  });
+  return totalType('SUM', decimal);
 }
 
 /** A number that is returned as SQLite computes it. SQLite would consider it less than any string, such as '10'. */

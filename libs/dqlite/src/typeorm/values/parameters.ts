@@ -57,12 +57,7 @@ function toSqlParameter(value: unknown, index: number): SqlParameter {
     case 'bigint':
       if (BigInt.asIntN(64, value) !== value) throw invalid(index, 'it does not fit into 64 bits');
       return value;
-    default:
-      return toSqlObject(value, index);
   }
-}
-
-function toSqlObject(value: unknown, index: number): SqlParameter {
   if (value instanceof InvalidValue) throw invalid(index, value.reason);
   if (value instanceof KeyValue) return value.text;
   if (Buffer.isBuffer(value)) return value;

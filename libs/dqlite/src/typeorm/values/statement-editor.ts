@@ -92,16 +92,13 @@ export class StatementEditor {
   convert(nodes: Nodes, conversion: Conversion, isList = false): boolean {
     if (nodes.length !== 1) return false;
     const text = this.textOf(nodes);
-    if (text.startsWith("'")) {
-      this.replace(
-        nodes,
-        this.bind(() => conversion(unquoteString(text)), isList ? '...' : ''),
-      );
-      return true;
-    }
     const [, spread = isList ? '...' : '', name] = /^:(\.\.\.)?([\w.]+)$/.exec(text) ?? [];
-    if (name === undefined) return false;
-    this.replace(nodes, this.bind(converted(name, spread !== '', conversion), spread));
+    if (name === undefined && !text.startsWith("'")) return false;
+    const derive: Derivation =
+      name === undefined
+        ? () => conversion(unquoteString(text))
+        : converted(name, spread !== '', conversion);
+    this.replace(nodes, this.bind(derive, spread));
     return true;
   }
 }

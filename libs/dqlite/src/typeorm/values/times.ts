@@ -57,27 +57,19 @@ function parse(
   if (midnight.getUTCDate() !== field('day', 1) || midnight.getTime() < FIRST_MS) return undefined;
   const seconds = (field('hour') * 60 + field('minute')) * 60 + field('second');
   const timeUs = seconds * SECOND_US + Math.round(field('fraction') * SECOND_US);
-  const isValid =
-    column.database === 'mysql'
-      ? isValidInMysql(pattern, timeUs, fields['zone'], isWrite)
-      : timeUs <= DAY_US;
-  if (!isValid) return undefined;
-  const hasZone = fields[column.database === 'mysql' ? 'sign' : 'zone'] !== undefined;
-  const offset = (field('zoneHour') * 60 + field('zoneMinute')) * (fields['sign'] === '-' ? -1 : 1);
+  const { zone, sign } = fields;
+  const isMysql = column.database === 'mysql';
+  // In MySQL, a time can also be a duration.
+  if (isMysql ? pattern !== TIME && timeUs >= DAY_US : timeUs > DAY_US) return undefined;
+  if (isMysql && zone && (pattern === TIME || !isMysqlZone(zone, isWrite))) return undefined;
+  const hasZone = (isMysql ? sign : zone) !== undefined;
+  const offset = (field('zoneHour') * 60 + field('zoneMinute')) * (sign === '-' ? -1 : 1);
   return { day, timeUs, offset: hasZone ? offset : undefined };
 }
 
-/** A time can also be a duration. A query ignores the Z of an ISO string, and a write rejects it. */
-function isValidInMysql(
-  pattern: RegExp,
-  timeUs: number,
-  zone: string | undefined,
-  isWrite: boolean,
-): boolean {
-  if (pattern === TIME) return zone === undefined;
-  return (
-    timeUs < DAY_US && (zone === undefined || zone.includes(':') || (zone === 'Z' && !isWrite))
-  );
+/** A query ignores the Z of an ISO string, and a write rejects it. */
+function isMysqlZone(zone: string, isWrite: boolean): boolean {
+  return zone.includes(':') || (zone === 'Z' && !isWrite);
 }
 
 function roundTo(precision: number, timeUs: number): number {
@@ -174,10 +166,8 @@ export function timestampSql(time: string, precision = 3): string {
 }
 
 function roundedSql(time: string, precision: number): string {
-  return timestampSql(
-    precision >= 3 ? time : `${time}, '+${5 / 10 ** (precision + 1)} seconds'`,
-    precision,
-  );
+  const half = precision >= 3 ? '' : `, '+${5 / 10 ** (precision + 1)} seconds'`;
+  return timestampSql(time + half, precision);
 }
 
 /** The text of a time without its zone, or undefined if the text is invalid, or the zone determines the instant. */

@@ -10,6 +10,7 @@ import { type Column, type Columns, type Scope, UNKNOWN } from '../scope.js';
 import { selectedValues } from '../select-list.js';
 import { serializedType } from './serialized.js';
 import { CONVERTED, type StatementEditor } from '../statement-editor.js';
+import { StatementWalker } from '../statement-walker.js';
 import { operandSql } from './stored-forms.js';
 import { branchesOf } from '../syntax.js';
 import { isUtc, timestampSql } from '../times.js';
@@ -24,14 +25,9 @@ import {
   type ValueType,
 } from '../value-type.js';
 
-export class Assignments {
-  constructor(private readonly editor: StatementEditor) {}
-
-  /**
-   * @param previous SQL for the value that is replaced
-   * @throws DqliteError `MISUSE` if the expression would give another value than in the original database
-   */
-  convertAssignment(
+export abstract class AssignmentWalker extends StatementWalker {
+  /** @throws DqliteError `MISUSE` if the expression would give another value than in the original database */
+  protected convertAssignment(
     column: Column | undefined,
     expression: Nodes,
     previous: string,
@@ -77,20 +73,13 @@ export class Assignments {
     return this.storedSql(type, { ...UNKNOWN, sql: 'CURRENT_TIMESTAMP', isSqlite: true }, computed);
   }
 
-  /** Converts the constants that the query of INSERT ... SELECT selects. */
-  convertSelectedValues(columns: Columns, query: Nodes): void {
+  /** Converts the constants that the query selects, and then its rows. Those need an outer query, because they may be aggregates. */
+  protected visitInsertedQuery(columns: Columns, query: Nodes, scope: Scope): void {
     for (const [column, value] of selectedValues(columns, query)) {
       const type = assignedType(column);
       if (type) this.editor.convert(value, type.encode);
     }
-  }
-
-  /**
-   * Converts the rows of INSERT ... SELECT. That needs an outer query, because the values may be aggregates.
-   *
-   * @param selected the result of the query
-   */
-  convertInsertedRows(columns: Columns, selected: Columns, query: Nodes): void {
+    const selected = this.visit(query, scope);
     if (columns.length === 0) return;
     const names = columns.map((_, at) => `c${at}`);
     const values = columns.map((column, at) => {
@@ -112,10 +101,8 @@ export class Assignments {
   /**
    * Adds the columns that an INSERT omits and that the table would fill wrongly. SQLite generates a key even if it has a
    * default, and an existing table can have a default in UTC.
-   *
-   * @param insert the list of columns and the rows, or DEFAULT VALUES
    */
-  addOmitted(omitted: Columns, insert: Nodes): void {
+  protected override addOmitted(omitted: Columns, insert: Nodes): void {
     const added = new Map<string, string>();
     for (const column of omitted) {
       const { name = '', origin, type, missingKey } = column;

@@ -83,10 +83,8 @@ function encodedType(
     if (family === wanted) continue;
     if (family === 'date' && wanted === 'timestamp' && (isUtc() || editor.kind !== 'view')) {
       const day = editor.editedTextOf(nodes);
-      editor.replace(
-        nodes,
-        isUtc() ? ` (${day} || ' 00:00:00.000') ` : ` ${timestampSql(`${day}, 'utc'`)} `,
-      );
+      const midnight = isUtc() ? `(${day} || ' 00:00:00.000')` : timestampSql(`${day}, 'utc'`);
+      editor.replace(nodes, ` ${midnight} `);
     } else if (wanted === 'json' || (wanted === 'timestamp' && family === 'text')) {
       const difference = `SQLite compares the stored text of ${encoded.declaration.name}; ${wanted === 'json' ? 'compare a value from json_extract()' : "convert the other operand with strftime('%Y-%m-%d %H:%M:%f', value, 'utc')"}`;
       editor.addDifference(comparisonText(operands, operator, editor), difference);

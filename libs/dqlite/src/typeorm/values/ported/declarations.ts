@@ -148,7 +148,7 @@ function prepare(value: unknown, column: ColumnMetadata, { database, type }: Dec
 /** The elements have the same form in JSON as without `portedFrom`. */
 function arrayType(column: ColumnMetadata, element: ValueType): ValueType {
   const { declaration } = element;
-  const { type } = declaration;
+  const { type, members } = declaration;
   const toJson = (stored: unknown): unknown => {
     if (stored instanceof InvalidValue) return stored;
     if (stored instanceof Uint8Array) return Buffer.from(stored).toString('hex');
@@ -170,23 +170,15 @@ function arrayType(column: ColumnMetadata, element: ValueType): ValueType {
     encode: (it) => toJson(element.operand(it, true)),
     decode,
   });
-  return valueType(
-    {
-      ...declaration,
-      type: 'array',
-      members: undefined,
-      element: { type, members: declaration.members },
-    },
-    {
-      encode: stored.encode,
-      operand: column.type === 'set' ? stored.encode : compared.encode,
-      driverValue:
-        type === 'enum' ? (it) => membersText(stored.decode(it), declaration) : stored.decode,
-      decode: stored.decode,
-      ...(column.type !== 'set' && arraySql(element)),
-      isUnordered: true,
-    },
-  );
+  const array = { ...declaration, type: 'array', members: undefined, element: { type, members } };
+  return valueType(array, {
+    ...stored,
+    operand: column.type === 'set' ? stored.encode : compared.encode,
+    driverValue:
+      type === 'enum' ? (it) => membersText(stored.decode(it), declaration) : stored.decode,
+    ...(column.type !== 'set' && arraySql(element)),
+    isUnordered: true,
+  });
 }
 
 /** A computed array is accepted if each element already has its stored form. */

@@ -5,7 +5,7 @@ import { parameterizedSql } from '../../compat/display-sql.js';
 import { InvalidValue } from '../parameters.js';
 import type { Query } from '../value-rules.js';
 import type { PortedFrom } from '../value-type.js';
-import { NOT_TRANSLATED, suggestsOtherDialect } from './untranslated.js';
+import { NOT_TRANSLATED } from './untranslated.js';
 import { computedValueError, copyError, raisedInvalid } from '../value-errors.js';
 import { mayBeTemporary, type Violation, violationOf } from './violations.js';
 import { parseWrite, type Write } from './written-values.js';
@@ -31,6 +31,10 @@ const CODES: Readonly<Record<Violation['kind'], Codes>> = {
 /** Replaces an unknown name or value in a text, so that the patterns of applications still match. */
 const UNKNOWN = '?';
 
+/** What SQLite and the data source report for the syntax, the functions and the array parameters of another dialect. */
+const OTHER_DIALECT =
+  /syntax error|unrecognized token|no such (?:function|collation|table: \w+\.|column: [A-Z_]{3,}\b)|wrong number of arguments|takes \d+ parameters|convert it first/;
+
 const SQLITE_CONSTRAINT_NOTNULL = 1299;
 
 /** @returns `error` itself if it means the same in every database */
@@ -38,23 +42,23 @@ export function toDriverError(
   error: DqliteError,
   from: PortedFrom,
   runner: QueryRunner,
-  [sql, parameters]: Query,
+  query: Query,
 ): Error {
   const { code, message } = error;
   const raised = raisedInvalid(error);
-  if (code === 'CONSTRAINT') return toViolationError(error, from, runner, sql, parameters);
+  if (code === 'CONSTRAINT') return toViolationError(error, from, runner, query);
   if (raised?.kind === 'null') {
     const reason = `NOT NULL constraint failed: ${raised.reason}`;
     const notNull = Object.assign(copyError(error, 'CONSTRAINT', reason), {
       sqliteCode: SQLITE_CONSTRAINT_NOTNULL,
     });
-    return toViolationError(notNull, from, runner, sql, parameters);
+    return toViolationError(notNull, from, runner, query);
   }
   if (raised !== undefined)
     return withDriverFields(computedValueError(error, raised), from, raised);
-  const text = suggestsOtherDialect(message) ? `${message}. ${NOT_TRANSLATED}` : message;
+  const text = OTHER_DIALECT.test(message) ? `${message}. ${NOT_TRANSLATED}` : message;
   if (code !== 'INVALID_PARAMETER') return text === message ? error : copyError(error, code, text);
-  const invalid = parameterizedSql(sql, parameters).values.find((it) => it instanceof InvalidValue);
+  const invalid = parameterizedSql(...query).values.find((it) => it instanceof InvalidValue);
   const kind = invalid && message.endsWith(invalid.reason) ? invalid.kind : 'syntax';
   return withDriverFields(copyError(error, code, text), from, { kind });
 }
@@ -63,8 +67,7 @@ function toViolationError(
   error: DqliteError,
   from: PortedFrom,
   { dataSource, isTransactionActive }: QueryRunner,
-  sql: string,
-  parameters: readonly unknown[],
+  [sql, parameters]: Query,
 ): Error {
   const { code, message, statementIndex } = error;
   const write = parseWrite(sql, parameters);
@@ -75,13 +78,9 @@ function toViolationError(
   if (from === 'postgres' && mayBeTemporary(violation, dataSource, write, isInTransaction)) {
     const advice =
       "SQLite cannot defer the constraint, so the duplicate may be temporary; move the row to an unused value first, and remove the option 'deferrable'";
+    const misuse = copyError(error, 'MISUSE', `${message}. ${advice}`);
     // Keep the driver's code, because the duplicate may also be real.
-    return withDriverFields(
-      copyError(error, 'MISUSE', `${message}. ${advice}`),
-      from,
-      violation,
-      write,
-    );
+    return withDriverFields(misuse, from, violation, write);
   }
   return withDriverFields(copyError(error, code, message), from, violation, write);
 }

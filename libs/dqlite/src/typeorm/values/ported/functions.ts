@@ -26,8 +26,8 @@ export type StoredCalls = ReadonlyMap<number, 'written' | 'corrected'>;
 const NAMES = /\b(?:round|concat|timediff|json_array_insert)\b/i;
 
 const corrected = {
-  postgres: sqlCache((sql) => ({ sql: new CallCorrector(sql, 'postgres').correct() })),
-  mysql: sqlCache((sql) => ({ sql: new CallCorrector(sql, 'mysql').correct() })),
+  postgres: sqlCache((sql) => ({ sql: correctCalls(sql, 'postgres') })),
+  mysql: sqlCache((sql) => ({ sql: correctCalls(sql, 'mysql') })),
 };
 
 /**
@@ -36,7 +36,7 @@ const corrected = {
  * @throws DqliteError `MISUSE` for a function that has no short equivalent
  */
 export function correctFunctions(sql: string, database: PortedFrom, stored?: StoredCalls): string {
-  if (stored?.size) return new CallCorrector(sql, database, stored).correct();
+  if (stored?.size) return correctCalls(sql, database, stored);
   return NAMES.test(sql) ? corrected[database].memo(sql).sql : sql;
 }
 
@@ -56,42 +56,28 @@ export function correctEntity(entity: EntityMetadata, database: PortedFrom): voi
   };
 }
 
-class CallCorrector {
-  private readonly editor: StatementEditor;
+function correctCalls(sql: string, database: PortedFrom, stored?: StoredCalls): string {
+  const editor = new StatementEditor(sql, 'query');
 
-  constructor(
-    private readonly sql: string,
-    private readonly database: PortedFrom,
-    private readonly stored?: StoredCalls,
-  ) {
-    this.editor = new StatementEditor(sql, 'query');
-  }
-
-  correct(): string {
-    const nodes = parseNodes(this.sql);
-    if (!is(nodes[0], 'CREATE', 'ALTER')) this.visit(nodes);
-    return this.editor.editedTextOf(nodes, { start: 0, end: this.sql.length });
-  }
-
-  private visit(nodes: Nodes): void {
+  function visit(nodes: Nodes): void {
     nodes.forEach((node, at) => {
-      if (node.kind !== 'group' || this.stored?.get(node.start) === 'written') return;
-      this.visit(node.nodes);
+      if (node.kind !== 'group' || stored?.get(node.start) === 'written') return;
+      visit(node.nodes);
       if (isTableName(nodes, at - 1)) return;
-      const call = this.correctedCall(keyword(nodes[at - 1]), itemsOf(node));
-      if (call !== undefined) this.editor.replace(nodes.slice(at - 1, at + 1), call);
+      const call = correctedCall(keyword(nodes[at - 1]), itemsOf(node));
+      if (call !== undefined) editor.replace(nodes.slice(at - 1, at + 1), call);
     });
-    this.keepResultNames(nodes);
+    keepResultNames(nodes);
   }
 
-  private correctedCall(name: string, values: readonly Nodes[]): string | undefined {
-    const textOf = (value: Nodes): string => `(${this.editor.editedTextOf(value)})`;
+  function correctedCall(name: string, values: readonly Nodes[]): string | undefined {
+    const textOf = (value: Nodes): string => `(${editor.editedTextOf(value)})`;
     const [value = [], digits] = values;
     if (name === 'ROUND' && digits !== undefined && values.length === 2) {
-      this.numberPlaceholders(digits);
-      return roundSql(textOf(value), this.editor.editedTextOf(digits));
+      numberPlaceholders(digits);
+      return roundSql(textOf(value), editor.editedTextOf(digits));
     }
-    if (this.database !== 'mysql') return undefined;
+    if (database !== 'mysql') return undefined;
     const reason = MYSQL_REJECTIONS[name];
     if (reason !== undefined) throw untranslated(`${name}()`, reason);
     // Use the operator, which yields NULL if a value is NULL, unlike SQLite's function.
@@ -99,24 +85,28 @@ class CallCorrector {
   }
 
   /** Makes it safe to repeat the nodes. */
-  private numberPlaceholders(nodes: Nodes): void {
+  function numberPlaceholders(nodes: Nodes): void {
     for (const node of flatten(nodes).filter((it) => it.kind === 'parameter' && it.text === '?')) {
-      const { index = 0 } = findPlaceholders(this.sql).find((it) => it.start === node.start) ?? {};
-      this.editor.replace([node], `?${index + 1}`);
+      const { index = 0 } = findPlaceholders(sql).find((it) => it.start === node.start) ?? {};
+      editor.replace([node], `?${index + 1}`);
     }
   }
 
   /** SQLite names a column without an alias after its SQL. */
-  private keepResultNames(nodes: Nodes): void {
+  function keepResultNames(nodes: Nodes): void {
     const items = split(nodes, /^(?:;|UNION|INTERSECT|EXCEPT)$/)
       .flatMap(clausesOf)
       .flatMap(([name, list]) => (/^(?:SELECT|RETURNING)$/.test(name) ? selectedItems(list) : []));
     for (const { expression, alias } of items) {
-      const written = this.editor.textOf(expression);
-      if (alias === undefined && written !== this.editor.editedTextOf(expression))
-        this.editor.wrap(expression, '', ` AS ${quoteAlways(written)}`);
+      const written = editor.textOf(expression);
+      if (alias === undefined && written !== editor.editedTextOf(expression))
+        editor.wrap(expression, '', ` AS ${quoteAlways(written)}`);
     }
   }
+
+  const statement = parseNodes(sql);
+  if (!is(statement[0], 'CREATE', 'ALTER')) visit(statement);
+  return editor.editedTextOf(statement, { start: 0, end: sql.length });
 }
 
 /** Whether the node is a table whose columns follow, as in `INSERT INTO round (id, name)`. */

@@ -117,12 +117,8 @@ function convert(
     const search = searched && operation.use === 'text' && { use: 'search' as const };
     const pattern = searched && editor.textOf(searched);
     const value = `(${editor.editedTextOf(branch)})`;
-    const sql = operandSql(
-      resolve(branch, scope),
-      value,
-      { ...operation, ...search, pattern },
-      editor,
-    );
+    const column = resolve(branch, scope);
+    const sql = operandSql(column, value, { ...operation, ...search, pattern }, editor);
     if (sql !== value) editor.replace(branch, ` ${sql} `);
   }
 }

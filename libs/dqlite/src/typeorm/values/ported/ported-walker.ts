@@ -3,19 +3,16 @@ import { type Group, keyword, type Nodes, split } from '../../../sql/sql-tree.js
 import { NOW } from '../column-types.js';
 import { sqliteCollation } from '../mapped-types.js';
 import { exactTotalSql } from '../aggregates.js';
-import { Assignments } from './assignments.js';
+import { AssignmentWalker } from './assignments.js';
 import { convertComparisons } from './comparisons.js';
 import { resolve } from '../expression-types.js';
 import { toRowCount } from './limits.js';
 import { convertCall, convertOperators, findSearches } from './operations.js';
 import { adjustOrder, requireOrdered } from './ordering.js';
-import { type Column, type Columns, type Scope, UNKNOWN } from '../scope.js';
-import { StatementWalker } from '../statement-walker.js';
+import { type Columns, type Scope, UNKNOWN } from '../scope.js';
 import { identifier, isSubquery } from '../syntax.js';
 
-export class PortedWalker extends StatementWalker {
-  private readonly assignments = new Assignments(this.editor);
-
+export class PortedWalker extends AssignmentWalker {
   protected override visitClause(name: string, nodes: Nodes, scope: Scope): void {
     super.visitClause(name, nodes, scope);
     if (name === 'LIMIT') for (const node of nodes) this.editor.convert([node], toRowCount);
@@ -31,15 +28,6 @@ export class PortedWalker extends StatementWalker {
   protected convertExpressions(nodes: Nodes, scope: Scope): void {
     convertOperators(nodes, scope, this.editor);
     convertComparisons(nodes, scope, this.editor);
-  }
-
-  protected convertAssignment(
-    column: Column | undefined,
-    value: Nodes,
-    previous: string,
-    scope: Scope,
-  ): void {
-    this.assignments.convertAssignment(column, value, previous, scope);
   }
 
   /** MySQL evaluates the assignments from left to right, so an expression sees the new values of earlier ones. */
@@ -58,15 +46,6 @@ export class PortedWalker extends StatementWalker {
     }
   }
 
-  protected visitInsertedQuery(columns: Columns, query: Nodes, scope: Scope): void {
-    this.assignments.convertSelectedValues(columns, query);
-    this.assignments.convertInsertedRows(columns, this.visit(query, scope), query);
-  }
-
-  protected override addOmitted(omitted: Columns, insert: Nodes): void {
-    this.assignments.addOmitted(omitted, insert);
-  }
-
   protected override convertCall(nodes: Nodes, argument: Nodes, scope: Scope): void {
     const [call = '', , next = ''] = nodes.map(keyword);
     convertCall(nodes.slice(0, 2), scope, this.editor);
@@ -75,11 +54,8 @@ export class PortedWalker extends StatementWalker {
     if (call !== 'SUM' && call !== 'AVG') {
       requireOrdered(type);
     } else if (!/^(?:OVER|FILTER)$/.test(next) && keyword(argument[0]) !== 'DISTINCT') {
-      const exact = exactTotalSql(
-        call,
-        `(${this.editor.editedTextOf(argument)})`,
-        type.declaration,
-      );
+      const value = `(${this.editor.editedTextOf(argument)})`;
+      const exact = exactTotalSql(call, value, type.declaration);
       if (exact !== undefined) this.editor.replace(nodes.slice(0, 2), exact);
     }
   }

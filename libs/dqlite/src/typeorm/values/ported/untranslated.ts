@@ -4,14 +4,6 @@ import { DqliteError } from '../../../errors/index.js';
 
 export const NOT_TRANSLATED = "SQL is not translated, so write it in SQLite's dialect";
 
-/** What SQLite and the data source report for the syntax, the functions and the array parameters of another dialect. */
-const OTHER_DIALECT =
-  /syntax error|unrecognized token|no such (?:function|collation|table: \w+\.|column: [A-Z_]{3,}\b)|wrong number of arguments|takes \d+ parameters|convert it first/;
-
-export function suggestsOtherDialect(message: string): boolean {
-  return OTHER_DIALECT.test(message);
-}
-
 export function untranslated(what: string, reason: string): DqliteError {
   return new DqliteError('MISUSE', { what, reason: `${reason}. ${NOT_TRANSLATED}` });
 }
