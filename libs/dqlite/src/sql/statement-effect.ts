@@ -2,10 +2,9 @@
  * The only classifier of statements: whether one reads, writes, returns rows or controls a transaction. `classify()` adds
  * what the client needs to send it.
  */
-import { pragmaOf } from './pragma.js';
+import { pragmaOf, statementHead, type StatementHead } from './statement-head.js';
 import type { StatementText } from './split-statements.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
-import { statementHead, type StatementHead } from './statement-head.js';
 
 export type StatementKind =
   | 'read'

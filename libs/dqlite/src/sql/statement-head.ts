@@ -60,3 +60,20 @@ function targetAt({ sql, tokens }: StatementText, at: number): StatementTarget |
   const nameOf = (it: Token): string => spelledName(it, sql, tokens[0]?.start);
   return { name: nameOf(token), token, ...(token !== first && { schema: nameOf(first) }) };
 }
+
+export interface Pragma {
+  /** In upper case. */
+  readonly name: string;
+  /** As written, with spaces between its tokens. SQLite treats `= value` and `(value)` alike. */
+  readonly argument: string | undefined;
+}
+
+/** @param tokens the tokens of a statement that starts with PRAGMA */
+export function pragmaOf(tokens: readonly Token[]): Pragma {
+  const [name, opening, ...rest] = tokens.slice(isPunctuation(tokens[2], '.') ? 3 : 1);
+  const hasArgument = isPunctuation(opening, '=') || isPunctuation(opening, '(');
+  return {
+    name: (name?.text ?? '').toUpperCase(),
+    argument: hasArgument ? rest.map((token) => token.text).join(' ') : undefined,
+  };
+}

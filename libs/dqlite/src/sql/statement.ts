@@ -1,11 +1,5 @@
 /** Classifies a statement: everything that the client must know about it before sending it. */
 import { LRUCache } from 'lru-cache';
-import {
-  type InsertKind,
-  insertKind,
-  type LastWriteFunction,
-  lastWriteFunctions,
-} from './last-write-use.js';
 import { findPlaceholders, withSqliteNumbering } from './numbered-parameters.js';
 import { withStrictNames } from './quoted-names.js';
 import { splitStatements, type StatementText } from './split-statements.js';
@@ -137,4 +131,34 @@ function compilesWithAnyColumns(verb: string, tokens: readonly Token[]): boolean
     if (token.kind !== 'number') return !isStar(tokens, i) || outermost.has(token);
     return by === -1 || i < by || isWord(tokens[i - 1], 'LIMIT') || isWord(tokens[i - 1], 'OFFSET');
   });
+}
+
+const FUNCTIONS = ['last_insert_rowid', 'changes', 'total_changes'] as const;
+const FUNCTION_NAME = new RegExp(`^(?:${FUNCTIONS.join('|')})$`, 'i');
+
+export type LastWriteFunction = (typeof FUNCTIONS)[number];
+
+/** An upsert may update a row instead of adding one. */
+export type InsertKind = 'plain' | 'upsert';
+
+/** The functions of the last write on which the result of a read or a write depends. */
+function lastWriteFunctions(tokens: readonly Token[]): LastWriteFunction[] {
+  // Such a query only asks for the names of its columns.
+  if (isWord(tokens.at(-2), 'LIMIT') && tokens.at(-1)?.text === '0') return [];
+  const calls = tokens.filter(
+    ({ text }, at) =>
+      isPunctuation(tokens[at + 2], ')') &&
+      isPunctuation(tokens[at + 1], '(') &&
+      FUNCTION_NAME.test(text),
+  );
+  return FUNCTIONS.filter((name) => calls.some(({ text }) => text.toLowerCase() === name));
+}
+
+/** @returns undefined unless the statement is an INSERT or a REPLACE */
+function insertKind(verb: string, tokens: readonly Token[]): InsertKind | undefined {
+  if (verb !== 'INSERT' && verb !== 'REPLACE') return undefined;
+  const updates = tokens.some(
+    (token, at) => isWord(token, 'DO') && isWord(tokens[at + 1], 'UPDATE'),
+  );
+  return updates ? 'upsert' : 'plain';
 }

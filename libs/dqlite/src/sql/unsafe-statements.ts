@@ -3,7 +3,7 @@
  * (dqlite-protocol.md, rule 5).
  */
 import { DqliteError } from '../errors/index.js';
-import { pragmaOf } from './pragma.js';
+import { pragmaOf } from './statement-head.js';
 import { isWord, type Token } from './sql-tokens.js';
 
 const BREAKS_SNAPSHOTS =

@@ -3,8 +3,7 @@
  * pool. This file keeps one caller's values from reaching another.
  */
 import { DqliteError } from '../../errors/index.js';
-import type { LastWriteFunction } from '../../sql/last-write-use.js';
-import type { Statement } from '../../sql/statement.js';
+import type { LastWriteFunction, Statement } from '../../sql/statement.js';
 import { atStatement, hasAddedRow, type Sequence } from './sequence.js';
 import type { ExecResult } from './statement-runner.js';
 

@@ -14,7 +14,7 @@
 import type { BoundStatement } from './bound-statement.js';
 import { shortenColumnNames } from './column-names.js';
 import { limitExpressionDepth } from './expression-depth.js';
-import { adaptToSqlite3, inlineNulStrings, limitParameterCount } from './parameter-rewrites.js';
+import { adaptToSqlite3, inlineNulStrings, limitParameterCount } from './literals.js';
 import { preserveStoredValues, type StoredColumns } from './stored-values.js';
 import { unwrapSubqueryLists } from './subquery-lists.js';
 import {

@@ -1,8 +1,7 @@
 /** Derives the type of an expression from the columns in it. An expression without a known type is not converted. */
 import { is, keyword, nameOf, type Nodes, split } from '../../sql/sql-tree.js';
 import { exactDate, exactTimestamp } from './exact/times.js';
-import { countType, totalType } from './aggregates.js';
-import { decimalType, INTEGER_BITS, integerType } from './numbers.js';
+import { countType, decimalType, INTEGER_BITS, integerType, totalType } from './numbers.js';
 import { type Column, columnNamed, type Columns, type Scope, UNKNOWN } from './scope.js';
 import { branchesOf, identifier } from './syntax.js';
 import { dateType, timestampType } from './times.js';

@@ -1,16 +1,16 @@
-/** Converts the values that a statement compares directly with a column, or rejects the comparison. */
-import { itemsOf, type Nodes, split } from '../../../sql/sql-tree.js';
+/** Converts or rejects a statement's direct comparisons with a column, and the terms of its ORDER BY. */
+import { itemsOf, keyword, type Nodes, split } from '../../../sql/sql-tree.js';
 import { unquoteString } from '../../../sql/sql-tokens.js';
 import { InvalidValue } from '../parameters.js';
 import { isArithmetic, resolve } from '../expression-types.js';
 import { exactDecimalSql } from '../numbers.js';
-import { requireOrdered } from './ordering.js';
-import type { Scope } from '../scope.js';
+import { type Column, columnNamed, type Scope } from '../scope.js';
 import type { StatementEditor } from '../statement-editor.js';
 import { unsupported } from './stored-forms.js';
-import { branchesOf, comparisonsIn, isList } from '../syntax.js';
+import { branchesOf, comparisonsIn, identifier, isList } from '../syntax.js';
 import { isUtc, timestampSql } from '../times.js';
 import { familyOf, isEncoded, type ValueType } from '../value-type.js';
+import { DqliteError } from '../../../errors/index.js';
 
 const BY_ORDER = /^(?:[<>]=?|BETWEEN)$/;
 
@@ -128,4 +128,49 @@ function addEscape(pattern: Nodes, { database }: Scope, editor: StatementEditor)
   for (const node of pattern.filter(({ kind }) => kind === 'string' && database === 'mysql'))
     editor.replace([node], editor.textOf([node]).replaceAll('\\\\', '\\'));
   editor.wrap(pattern, '', " ESCAPE '\\'");
+}
+
+/** Makes one term of ORDER BY sort NULL and enums as the original database does. */
+export function adjustOrder(term: Nodes, scope: Scope, editor: StatementEditor): void {
+  const words = term.map(keyword);
+  const end = words.findIndex((word) => /^(?:ASC|DESC|NULLS)$/.test(word));
+  const key = end === -1 ? term : term.slice(0, end);
+  const result = resultNamed(key, scope);
+  const { type, isNullable } = result ?? resolve(key, scope);
+  const members = type?.declaration.members;
+  // Skip a UNION, which SQLite cannot sort by an expression.
+  if (members !== undefined && !scope.isCompound) {
+    const positions = members.map((it, at) => `WHEN${editor.bind(() => String(it))}THEN ${at}`);
+    editor.replace(
+      key,
+      ` CASE ${result?.sql ?? editor.editedTextOf(key)} ${positions.join(' ')} END `,
+    );
+  } else if (type !== undefined) {
+    requireOrdered(type);
+  }
+  // SQLite can use an index for only one term with this clause, so it is added only where NULL can occur.
+  if (scope.database === 'postgres' && isNullable && !words.includes('NULLS')) {
+    editor.wrap(term, '', words.includes('DESC') ? ' NULLS FIRST' : ' NULLS LAST');
+  }
+}
+
+/** ORDER BY can refer to a column of the result by position, or by a name that hides that of a table's column. */
+function resultNamed([key, next]: Nodes, { results, isCompound }: Scope): Column | undefined {
+  if (next !== undefined) return undefined;
+  if (key?.kind !== 'number') return columnNamed(results, identifier(key));
+  // The order of the columns of `*` is unknown.
+  return isCompound || results.every(({ sql }) => sql) ? results[Number(key.text) - 1] : undefined;
+}
+
+/** @throws DqliteError `MISUSE` if SQLite would order the stored values differently */
+export function requireOrdered({ isUnordered, declaration }: ValueType): void {
+  if (!isUnordered) return;
+  const { name, type, members } = declaration;
+  const advice = members
+    ? 'use orderBy(), or a find operator such as MoreThan()'
+    : 'sort or compare them in the application';
+  throw new DqliteError('MISUSE', {
+    what: `Comparing ${name} by order`,
+    reason: `SQLite would compare its ${type} values as text; ${advice}`,
+  });
 }

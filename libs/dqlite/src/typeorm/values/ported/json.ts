@@ -1,5 +1,14 @@
-/** The conversion of JSON. */
-import { checked, type Declaration, needs, type ValueType, valueType } from '../value-type.js';
+/** The conversions of JSON, and of the types that TypeORM or a transformer serializes. */
+import {
+  checked,
+  type Declaration,
+  needs,
+  parameterText,
+  type ValueType,
+  valueType,
+} from '../value-type.js';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { rulesOf } from '../value-rules.js';
 
 export function jsonType(column: Declaration): ValueType {
   const { database, type } = column;
@@ -44,7 +53,7 @@ function keepDigits(_: string, value: unknown, { source = '' } = {}): unknown {
 }
 
 /** @returns undefined unless the value is valid JSON text */
-export function parseJson(text: unknown, reviver?: typeof keepDigits): unknown {
+function parseJson(text: unknown, reviver?: typeof keepDigits): unknown {
   try {
     if (typeof text !== 'string') return undefined;
     // Use the slow reviver only for long integers. Shorter ones are exact.
@@ -99,4 +108,42 @@ function sortedKeysSql(json: string): string {
   const joined =
     "replace(replace(group_concat(piece, ''), '[' || char(1), '['), '{' || char(1), '{')";
   return `(WITH RECURSIVE node(position, label, text, type) AS (${nodes}) SELECT replace(${joined}, char(1), ',') FROM (${pieces}))`;
+}
+
+/**
+ * Only the values that SQL assigns to a serialized column need a conversion.
+ *
+ * @returns undefined for one of SQLite's own types
+ */
+export function serializedType(column: ColumnMetadata): ValueType | undefined {
+  const { entityMetadata: entity, isArray } = column;
+  const type = String(column.type);
+  const database = rulesOf(entity.dataSource).dialect;
+  if (!isArray && !type.startsWith('simple-')) return undefined;
+  const declaration = {
+    database,
+    name: `${entity.name}.${column.propertyPath}`,
+    type: `serialized ${type}${isArray ? '[]' : ''}`,
+  };
+  if (!type.includes('json')) {
+    // The original database parses the text of an array.
+    const isText = type === 'simple-array' && !isArray;
+    return valueType(declaration, {
+      encode: (value) => value,
+      ...(isText && { encodeSql: ({ value }) => value }),
+    });
+  }
+  // Reject invalid JSON, or TypeORM could not read the table.
+  const invalid = needs(declaration, isArray ? 'the text of a JSON array' : 'valid JSON text');
+  return valueType(declaration, {
+    encode(value) {
+      const text = parameterText(value, declaration);
+      const parsed = parseJson(text);
+      return (isArray ? Array.isArray(parsed) : parsed !== undefined) ? text : invalid;
+    },
+    encodeSql({ value }) {
+      const isValid = `json_valid(${value})${isArray ? ` AND json_type(${value}) = 'array'` : ''}`;
+      return checked(isValid, value, invalid);
+    },
+  });
 }

@@ -4,14 +4,12 @@ import { MysqlUpdateBuilder } from '../../compat/ported/mysql-update-builders.js
 import type { ValueRules } from '../value-rules.js';
 import type { PortedFrom } from '../value-type.js';
 import { truncate } from './clear-table.js';
-import { createValueType, typeName } from './declarations.js';
+import { adaptEntity, createValueType, typeName } from './declarations.js';
 import { toDriverError } from './driver-errors.js';
-import { adaptEntity } from './entities.js';
 import { requireRowCounts } from './limits.js';
 import { portOperator } from './operators.js';
 import { PortedWalker } from './ported-walker.js';
-import { dependsOnSchema, portedQuery } from './sent-query.js';
-import { DEFINITIONS } from './stored-calls.js';
+import { DEFINITIONS, dependsOnSchema, portedQuery } from './sent-query.js';
 
 export const PORTED_RULES: Readonly<Record<PortedFrom, ValueRules>> = {
   postgres: {

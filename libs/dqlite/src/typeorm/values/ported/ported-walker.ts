@@ -2,13 +2,12 @@
 import { type Group, keyword, type Nodes, split } from '../../../sql/sql-tree.js';
 import { NOW } from '../column-types.js';
 import { sqliteCollation } from '../mapped-types.js';
-import { exactTotalSql } from '../aggregates.js';
+import { exactTotalSql } from '../numbers.js';
 import { AssignmentWalker } from './assignments.js';
-import { convertComparisons } from './comparisons.js';
+import { adjustOrder, convertComparisons, requireOrdered } from './comparisons.js';
 import { resolve } from '../expression-types.js';
 import { toRowCount } from './limits.js';
 import { convertCall, convertOperators, findSearches } from './operations.js';
-import { adjustOrder, requireOrdered } from './ordering.js';
 import { type Columns, type Scope, UNKNOWN } from '../scope.js';
 import { identifier, isSubquery } from '../syntax.js';
 
