@@ -64,6 +64,18 @@ export function originalMethods(
   };
 }
 
+/**
+ * @param more the fields that the class itself does not use
+ * @returns a test that no accessor on the prototype replaces a field
+ */
+export function plainFields(type: Class, more: readonly string[] = []): () => boolean {
+  const source = sourceOf(type);
+  const used = new Set(source.match(/(?<=\bthis\.)\w+/g));
+  const fields = [...used, ...more].filter((it) => !new RegExp(`\\b${it}\\(`).test(source));
+  const hasAny = compile(fields.map((it) => `"${it}" in object`).join(' || '));
+  return () => !(hasAny?.(type.prototype) ?? fields.some((it) => it in type.prototype));
+}
+
 /** @returns undefined if the process forbids code generation */
 function compile(condition: string): ((...args: unknown[]) => boolean) | undefined {
   try {

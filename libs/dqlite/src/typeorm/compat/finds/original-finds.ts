@@ -11,7 +11,7 @@ import { JoinAttribute } from 'typeorm/query-builder/JoinAttribute.js';
 import { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { RelationIdMetadataToAttributeTransformer } from 'typeorm/query-builder/relation-id/RelationIdMetadataToAttributeTransformer.js';
 import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
-import { originalMethods } from '../original-methods.js';
+import { originalMethods, plainFields } from '../original-methods.js';
 import { hasOnlyOriginalMethods } from '../overrides.js';
 import { hasOriginalEscape } from '../property-names.js';
 
@@ -24,13 +24,8 @@ const HELPERS = [
   RawSqlResultsToEntityTransformer,
   RelationIdMetadataToAttributeTransformer,
 ].map((type) => ({ prototype: type.prototype, isOriginal: originalMethods([type]) }));
-/** The classes that hold a builder's state. An added accessor would replace one of their fields. */
-const STATE = [Alias, JoinAttribute, QueryExpressionMap].map((type) => ({
-  prototype: type.prototype,
-  size: Object.getOwnPropertyNames(type.prototype).filter((it) =>
-    `${type} constructor(`.includes(`${it}(`),
-  ).length,
-}));
+const hasPlainMap = plainFields(QueryExpressionMap);
+const hasPlainAliases = plainFields(Alias, ['name', 'subQuery', 'tablePath']);
 const hasOriginalUtilities = originalMethods([FindOptionsUtils], 'static');
 
 export function runsOnlyOriginalCode(builder: SelectQueryBuilder<ObjectLiteral>): boolean {
@@ -40,7 +35,8 @@ export function runsOnlyOriginalCode(builder: SelectQueryBuilder<ObjectLiteral>)
     hasOnlyOriginalMethods(builder) &&
     hasOriginalEscape(builder.dataSource.driver) &&
     hasOriginalUtilities(FindOptionsUtils) &&
-    STATE.every(({ prototype, size }) => Object.getOwnPropertyNames(prototype).length === size) &&
+    hasPlainMap() &&
+    hasPlainAliases() &&
     HELPERS.every(({ prototype, isOriginal }) => isOriginal(prototype))
   );
 }

@@ -15,7 +15,7 @@ import { mainAliasOf, singleRowOrder, singleRowQuery, withChanges } from './sing
 export class RecordedFind {
   /** What TypeORM's hydrator derives from the selections. It fills these maps on first use. */
   private readonly hydratorCaches = { aliasCache: new Map(), columnsCache: new Map() };
-  private readonly tables: readonly { metadata: EntityMetadata; settings: unknown[] }[];
+  private readonly checks: readonly (() => boolean)[];
 
   /** @param sql has named parameters */
   private constructor(
@@ -23,7 +23,7 @@ export class RecordedFind {
     private readonly map: QueryExpressionMap,
     private readonly dataSource: DataSource,
   ) {
-    this.tables = map.aliases.map(({ metadata }) => ({ metadata, settings: settingsOf(metadata) }));
+    this.checks = map.aliases.map(({ metadata }) => unchanged(metadata));
     // The hydrator reads these for every row, and their getters parse a string each time.
     for (const join of map.joinAttributes) {
       for (const name of ['parentAlias', 'relationPropertyPath'] as const)
@@ -54,9 +54,7 @@ export class RecordedFind {
   }
 
   get isCurrent(): boolean {
-    return this.tables.every(({ metadata, settings }) =>
-      settingsOf(metadata).every((it, at) => it === settings[at]),
-    );
+    return this.checks.every((isUnchanged) => isUnchanged());
   }
 
   /**
@@ -85,9 +83,14 @@ export class RecordedFind {
   }
 }
 
-/** The metadata that some applications change at run time, for example to choose a table or to show a hidden column. */
-function settingsOf({ tablePath, orderBy, deleteDateColumn, columns }: EntityMetadata): unknown[] {
-  const settings: unknown[] = [tablePath, orderBy && JSON.stringify(orderBy), deleteDateColumn];
-  for (const { isSelect, databaseName } of columns) settings.push(isSelect && databaseName);
-  return settings;
+/** Some applications change an entity's metadata at run time, for example to choose a table or to show a hidden column. */
+function unchanged(metadata: EntityMetadata): () => boolean {
+  const { tablePath, deleteDateColumn } = metadata;
+  const order = (): string | undefined => metadata.orderBy && JSON.stringify(metadata.orderBy);
+  const [orderBy, names] = [order(), metadata.columns.map((it) => it.isSelect && it.databaseName)];
+  return () =>
+    metadata.tablePath === tablePath &&
+    metadata.deleteDateColumn === deleteDateColumn &&
+    order() === orderBy &&
+    metadata.columns.every((it, at) => (it.isSelect && it.databaseName) === names[at]);
 }
