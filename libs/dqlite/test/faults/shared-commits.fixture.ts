@@ -1,7 +1,8 @@
 /** Data sources on relayed voters, and transactions whose progress a test can await. */
 import type { EntityManager } from 'typeorm';
 import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
-import { DqliteDataSource, type DqliteDataSourceOptions } from '../../src/typeorm/data-source.js';
+import { DqliteDataSource } from '../../src/typeorm/data-source.js';
+import type { DqliteDataSourceOptions } from '../../src/typeorm/data-source-options.js';
 import { clientOf, type RelayedVoter } from './relayed-voters.fixture.js';
 
 /** The data source of one member. Its client is closed after the test. */

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { startCluster } from '../../src/client/node.fixture.js';
 import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
-import { DqliteDataSource, type DqliteDataSourceOptions } from '../../src/typeorm/data-source.js';
+import { DqliteDataSource } from '../../src/typeorm/data-source.js';
+import type { DqliteDataSourceOptions } from '../../src/typeorm/data-source-options.js';
 import type { SqlEngine } from '../../src/engine/engine.js';
 import { SqliteEngine } from '../../src/engine/sqlite/sqlite-engine.js';
 

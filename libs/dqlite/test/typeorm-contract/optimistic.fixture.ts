@@ -1,6 +1,7 @@
 /** The setup of the tests of `optimisticTransaction()`. */
 import type { EntityManager, EntitySubscriberInterface } from 'typeorm';
-import type { DqliteDataSource, DqliteDataSourceOptions } from '../../src/typeorm/data-source.js';
+import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
+import type { DqliteDataSourceOptions } from '../../src/typeorm/data-source-options.js';
 import { optimisticTransactionsOf } from '../../src/typeorm/transactions/optimistic/optimistic-transactions.js';
 import { Account, Order } from './batch.fixture.js';
 import type { databasesOn, EngineOptions } from './engines.fixture.js';

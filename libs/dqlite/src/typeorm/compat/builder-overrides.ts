@@ -51,6 +51,8 @@ export abstract class CommonOverrides extends ownClass(QueryBuilder)<ObjectLiter
   }
 }
 
+const ORDINARY = { configurable: true, enumerable: true, writable: true };
+
 /** The data source holds the function, so that several copies of this package can share TypeORM's prototype. */
 const ADOPT = Symbol.for('microcluster.adoptBuilder');
 
@@ -66,9 +68,10 @@ export function patchBuilders(): void {
   Object.defineProperty(QueryBuilder.prototype, 'dataSource', {
     configurable: true,
     set(this: Builder, value: DataSource | undefined): void {
-      const property = { value, configurable: true, enumerable: true, writable: true };
-      Object.defineProperty(this, 'dataSource', property);
       if (value) adoptInto(value, this);
+      // The overrides hide this setter, and an assignment is several times faster than a definition.
+      if (value && hasOverrides(this)) (this as { dataSource: DataSource }).dataSource = value;
+      else Object.defineProperty(this, 'dataSource', { value, ...ORDINARY });
     },
   });
   // `Object.setPrototypeOf()` removes the overrides. These methods run before a builder needs them.
@@ -94,11 +97,11 @@ function restoring(method: (this: Builder, ...args: unknown[]) => unknown): type
 }
 
 function adoptInto(dataSource: DataSource, builder: Builder): void {
-  Reflect.get(dataSource, ADOPT)?.(builder);
+  Reflect.get(dataSource, ADOPT)?.(builder, dataSource);
 }
 
-function adopt(builder: Builder): void {
-  const { builders } = rulesOf(builder.dataSource);
+function adopt(builder: Builder, dataSource: DataSource): void {
+  const { builders } = rulesOf(dataSource);
   const add = (type: Class, overrides: Class): unknown =>
     addOverrides(builder, type, overrides, CommonOverrides);
   const update = builders?.update ?? DqliteUpdateQueryBuilder;
@@ -108,5 +111,5 @@ function adopt(builder: Builder): void {
   else if (builder instanceof UpdateQueryBuilder) add(UpdateQueryBuilder, update);
   else if (builder instanceof SoftDeleteQueryBuilder) add(SoftDeleteQueryBuilder, update);
   else if (builder instanceof DeleteQueryBuilder) add(DeleteQueryBuilder, DqliteDeleteQueryBuilder);
-  else if (builder instanceof RelationQueryBuilder) ambientRelationBuilder(builder);
+  else if (builder instanceof RelationQueryBuilder) ambientRelationBuilder(builder, dataSource);
 }

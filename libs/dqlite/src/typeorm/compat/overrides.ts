@@ -122,6 +122,8 @@ function createPrototype(base: object, type: Class, overrides: Class, common?: C
     helpers,
     isOriginal: base === type.prototype ? isOriginal : undefined,
   };
+  // Hide the setter that builder-overrides.ts adds to the builders.
+  if ('dataSource' in type.prototype) members['dataSource'] = { writable: true };
   return Object.create(base, { ...members, [LAYER]: { value: layer } });
 }
 

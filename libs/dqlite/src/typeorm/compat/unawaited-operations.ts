@@ -21,8 +21,8 @@ export class AmbientTreeRepository<Entity extends ObjectLiteral> extends TreeRep
 
 export function ambientRelationBuilder<Entity extends ObjectLiteral>(
   builder: RelationQueryBuilder<Entity>,
+  { driver }: DataSource,
 ): RelationQueryBuilder<Entity> {
-  const { driver } = builder.dataSource;
   for (const name of ['set', 'add', 'remove'] as const) {
     const write = builder[name].bind(builder);
     builder[name] = (value: unknown): Promise<void> =>
