@@ -323,6 +323,27 @@ describe("an application's extensions", () => {
     );
   });
 
+  it("do not count their own statements for a batch's expectAffected", async () => {
+    const columns = { id: { type: 'integer', primary: true } } as const;
+    const source = await databases.open({ entities: [new EntitySchema({ name: 'row', columns })] });
+    await source.query('CREATE TABLE audit (n)');
+    await source.manager.insert('row', { id: 1 });
+    const remove = (id: number) => {
+      const query = source.createQueryBuilder().delete().from('row').where({ id });
+      const { execute } = query;
+      query.execute = async function () {
+        await this.queryRunner.query('INSERT INTO audit VALUES (1)');
+        return execute.call(this);
+      };
+      return source.batch([{ query, expectAffected: 1 }]);
+    };
+
+    await expect(remove(2)).rejects.toMatchObject({ code: 'UNEXPECTED_ROW_COUNT' });
+    await remove(1);
+
+    expect(await source.query('SELECT n FROM audit')).toEqual([{ n: 1 }]);
+  });
+
   it('run for each statement of an insert that is rebuilt', async () => {
     const columns = {
       id: { type: 'integer', primary: true, generated: true },

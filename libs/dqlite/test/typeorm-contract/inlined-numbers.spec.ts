@@ -128,4 +128,10 @@ describe.each(ENGINES)('numbers in the SQL of a builder on $name', (engine) => {
 
     expect(await builder.getRawMany()).toEqual([{ id: 3, n: 20 }]);
   });
+
+  it('names the column of a statement that ends with a semicolon', async () => {
+    const db = await open();
+    const query = db.driver.escapeQueryWithParameters('SELECT 1 + :two;', { two: 2 });
+    expect(await db.query(...query)).toEqual([{ '1 + 2': 3 }]);
+  });
 });

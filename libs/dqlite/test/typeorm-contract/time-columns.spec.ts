@@ -1,4 +1,5 @@
 /** Contract: neither a transformer nor the name or the declaration of a column changes how times are compared. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import {
   Between,
   EntitySchema,
@@ -13,7 +14,7 @@ import {
   type Repository,
   type ValueTransformer,
 } from 'typeorm';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { quoteAlways } from '../../src/sql/sql-names.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 
@@ -272,6 +273,26 @@ describe.each(ENGINES)('time columns on $name', (engine) => {
     await parents.upsert({ at, note: 'new' }, ['at']);
     await children.insert({ id: 1, parent: { at } });
     expect(await source.query('SELECT at, note FROM parent')).toEqual([{ at, note: 'new' }]);
+  });
+
+  it('inserts a number into a later column of a key without scanning the table', async () => {
+    const columns = {
+      device: { type: 'integer', primary: true },
+      at: { type: Date, primary: true },
+    } as const;
+    const entities = [new EntitySchema({ name: 'sample', columns })];
+    const { manager } = await databases.open({ entities });
+    const sent: string[] = [];
+    const listener = ({ sentSql }) => sent.push(sentSql);
+    subscribe('microcluster:query', listener);
+    onTestFinished(() => void unsubscribe('microcluster:query', listener));
+
+    await manager.insert('sample', { device: 1, at: NOON.getTime() });
+
+    expect(sent.filter((sql) => sql.startsWith('INSERT'))).toEqual([
+      expect.not.stringContaining('SELECT'),
+    ]);
+    expect(await manager.countBy('sample', { at: NOON })).toBe(1);
   });
 
   it("relates rows to a date key with a transformer's text", async () => {

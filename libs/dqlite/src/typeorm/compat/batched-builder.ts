@@ -101,7 +101,10 @@ function toExecutable(copy: Builder, undo: DisposableStack): Builder {
   if (builder === undefined) return copy;
   const other = executions.get(builder) ?? undo;
   if (other !== undo && !other.disposed)
-    refuse('a builder that another batch is running', 'pass a new builder to each batch');
+    refuse(
+      'a builder that another batch is running',
+      'pass a new builder to each batch, also for its subqueries and common table expressions',
+    );
   executions.set(builder, undo);
   const { expressionMap: map } = builder;
   const [fields, state] = [Object.getOwnPropertyDescriptors(builder), { ...map }];

@@ -31,15 +31,9 @@ export function interceptQuery(
   return new Proxy(runner, {
     get(target, name): unknown {
       if (name === 'query')
-        return (
-          sql: string,
-          values: unknown[],
-          isStructured: boolean,
-          following?: BuiltQuery[],
-        ) => {
-          const result = query([sql, values], following);
-          return isStructured ? result : result.then(({ raw }) => raw);
-        };
+        // TypeORM's builders ask for a structured result. Any other query is the application's own.
+        return (sql: string, values: unknown[], isStructured: boolean, following?: BuiltQuery[]) =>
+          isStructured ? query([sql, values], following) : target.query(sql, values);
       if (name === 'release' && !isOwned) return () => Promise.resolve();
       const member: unknown = Reflect.get(target, name);
       return typeof member === 'function' ? member.bind(target) : member;

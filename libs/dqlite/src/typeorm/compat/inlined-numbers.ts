@@ -97,7 +97,7 @@ function named({ sql, parameters }: NamedStatement, columns: readonly Nodes[]): 
 /** The columns of the result that have a parameter and no alias. */
 function unnamedColumns(nodes: Nodes): Nodes[] {
   const [, list = []] = clausesOf(nodes).find(([name]) => /SELECT|RETURNING/.test(name)) ?? [];
-  const [first = []] = split(list, /^(?:UNION|INTERSECT|EXCEPT)$/);
+  const [first = []] = split(list, /^(?:;|UNION|INTERSECT|EXCEPT)$/);
   return split(first.slice(is(first[0], 'DISTINCT', 'ALL') ? 1 : 0)).filter((column) => {
     const [before, last] = [column.at(-2), column.at(-1)];
     const isName = /word|quoted|string/.test(last?.kind ?? '') && !LAST_KEYWORD.test(keyword(last));

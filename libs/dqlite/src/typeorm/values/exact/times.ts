@@ -289,13 +289,18 @@ function transformed(
 /** If the column is part of a key or refers to one, the value keeps its former form where a row has that form. */
 function asKey(stored: unknown, former: KeyValue['text'], column?: ColumnMetadata): unknown {
   if (column === undefined || typeof stored !== 'string') return stored;
-  const { foreignKeys, uniques, indices } = column.entityMetadata;
+  const { foreignKeys } = column.entityMetadata;
   const reference = foreignKeys.find(({ columns }) => columns.includes(column));
   const referenced = reference?.referencedColumns[reference.columns.indexOf(column)];
-  const keys = [...uniques, ...indices.filter(({ isUnique }) => isUnique)];
-  if (!referenced && !column.isPrimary && !keys.some(({ columns }) => columns.includes(column)))
-    return stored;
-  const { databaseName, entityMetadata } = referenced ?? column;
+  const own = referenced ?? column;
+  const { databaseName, entityMetadata } = own;
+  const { primaryColumns, uniques, indices } = entityMetadata;
+  const keys = [{ columns: primaryColumns }, ...uniques, ...indices.filter((it) => it.isUnique)];
+  // Every row of a time series can have a number, so look one up only if that does not scan the table.
+  const isKey = isNumber(former)
+    ? keys.some(({ columns }) => columns[0] === own)
+    : referenced !== undefined || keys.some(({ columns }) => columns.includes(own));
+  if (!isKey) return stored;
   const name = quoteAlways(databaseName);
   const lookup = `SELECT ${name} FROM ${quoteAlways(entityMetadata.tableName)} WHERE ${name} = ?`;
   return new KeyValue(lookup, former, stored);
