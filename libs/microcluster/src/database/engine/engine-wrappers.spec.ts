@@ -34,7 +34,7 @@ it.each([
   ['operator', true],
 ] as const)('passes on the options of every call of the %s', async (caller, priority) => {
   const { engine, calls } = await open(caller);
-  const options: SqlCallOptions = { deadlineMs: 5_000, origins: new Map() };
+  const options: SqlCallOptions = { deadlineMs: 5_000, origins: [] };
 
   await engine.run('SELECT 1', [], options);
   await engine.batch([{ sql: 'SELECT 1', parameters: [] }], options);
