@@ -298,7 +298,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
           'the transaction is read-only; use transaction(), or write after it has ended. Injected repositories and services join readTransaction() too',
       });
     }
-    admitWrite(this.driver, this.currentLevel(), this.driver.engine.deadlineMs);
+    admitWrite(this.driver, this.currentLevel());
   }
 
   private async runNow<T>({ statement, send }: Call<T>): Promise<T> {

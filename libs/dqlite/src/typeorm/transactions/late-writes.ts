@@ -26,6 +26,7 @@ import {
   captureAwaitChain,
   reachesMarker,
 } from '../../compat/node/await-chains.js';
+import type { SqlEngine } from '../../engine/engine.js';
 
 /** The part of a `TransactionLevel` that tasks need. */
 interface Level {
@@ -115,15 +116,14 @@ export function runAsStep<T>(driver: object, operation: () => Promise<T>): Promi
  * Records a write of the caller.
  *
  * @param level where the write runs, if in a transaction
- * @param periodMs how long a task's writes are rejected, from the first rejection on. A loop that a callback has started
- * belongs to the callback's task, and must recover.
- * @throws DqliteError `STATEMENT_REFUSED` if a rollback has undone an earlier write
+ * @throws DqliteError `STATEMENT_REFUSED` if a rollback has undone an earlier write. The rejections end after one timeout
+ * of a statement, because a loop that a callback has started belongs to the callback's task, and must recover.
  */
-export function admitWrite(driver: object, level: Level | undefined, periodMs: number): void {
+export function admitWrite(driver: { readonly engine: SqlEngine }, level: Level | undefined): void {
   for (const task of currentTasks()) {
     if (task.scope.runner.driver !== driver) continue;
     if (rejectsWrites(task)) {
-      task.rejectsUntil ??= performance.now() + periodMs;
+      task.rejectsUntil ??= performance.now() + driver.engine.deadlineMs;
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A write',
         reason:

@@ -29,6 +29,16 @@ const driver = AbstractSqliteDriver.prototype;
 const readBack = ReturningResultsEntityUpdator.prototype;
 
 export const DIFFERENCES: readonly Difference[] = [
+  {
+    reason: "The data source calls a date column's transformer once with a sample.",
+    normalize(it) {
+      const at = it.calls.findIndex(
+        ([name, value]) => name === 'transformer.from' && value === '2026-01-31T12:00:00.000Z',
+      );
+      return at === -1 ? it : { ...it, calls: it.calls.toSpliced(at, 2) };
+    },
+  },
+
   // Results and errors
   {
     reason: 'The raw result of a write has other values.',

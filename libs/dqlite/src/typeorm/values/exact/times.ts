@@ -242,7 +242,7 @@ function withOpaqueText(days: ExactType, column: ColumnMetadata): ExactType {
       ? days.operand(given, false)
       : undefined;
   };
-  const sample = transformed('2026-01-31T12:00:00.000Z', column, 'transformFrom');
+  const sample = (): unknown => transformed('2026-01-31T12:00:00.000Z', column, 'transformFrom');
   const operand = (value: unknown): unknown => {
     const day = days.operand(value, false);
     return day instanceof InvalidValue && typeof value === 'string' ? value : day;
@@ -257,7 +257,7 @@ function withOpaqueText(days: ExactType, column: ColumnMetadata): ExactType {
     forms: (value) => days.forms?.(keyOf(value)) ?? [],
     // An index finds a list of days faster than their range, so keep the list for a transformer that stores only days.
     ...(!column.isVirtualProperty &&
-      isText(transformed(sample, column, 'transformTo')) && { wholeDay }),
+      isText(transformed(sample(), column, 'transformTo')) && { wholeDay }),
     operand,
     lowest,
     highest,
