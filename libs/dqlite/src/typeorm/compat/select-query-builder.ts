@@ -144,7 +144,7 @@ export class DqliteSelectQueryBuilder<Entity extends ObjectLiteral> extends ownC
         reason: 'a read-only transaction does not block writers; use transaction()',
       });
     }
-    return withChanges(this.expressionMap, { lockMode: undefined }, () =>
+    return withChanges(this.expressionMap, { lockMode: undefined, lockTables: undefined }, () =>
       super.createLockExpression(),
     );
   }

@@ -11,6 +11,10 @@ import { databasesOn, ENGINES } from '../engines.fixture.js';
 import { compare, Coverage, type Open } from './compare.fixture.js';
 import { SCENARIOS } from './scenarios.fixture.js';
 
+const CASES = casesOf(0.15);
+/** A scenario takes about a second on an idle machine. */
+const OPTIONS = { timeout: CASES.numRuns * 20_000 };
+
 describe('the data source', () => {
   const engines = Object.fromEntries(
     ENGINES.map((engine): [string, Open] => {
@@ -19,15 +23,19 @@ describe('the data source', () => {
     }),
   );
 
-  it('equals TypeORM on better-sqlite3 for generated schemas, extensions and operations', async () => {
-    const coverage = new Coverage();
+  it(
+    'equals TypeORM on better-sqlite3 for generated schemas, extensions and operations',
+    OPTIONS,
+    async () => {
+      const coverage = new Coverage();
 
-    await fc.assert(
-      fc.property(SCENARIOS, (scenario) => compare(scenario, engines, coverage)),
-      casesOf(0.15),
-    );
+      await fc.assert(
+        fc.property(SCENARIOS, (scenario) => compare(scenario, engines, coverage)),
+        CASES,
+      );
 
-    expect(coverage.errors).toBeLessThan(coverage.calls / 4);
-    expect(coverage.searches).toBeGreaterThan(coverage.calls / 10);
-  });
+      expect(coverage.errors).toBeLessThan(coverage.calls / 4);
+      expect(coverage.searches).toBeGreaterThan(coverage.calls / 10);
+    },
+  );
 });

@@ -32,10 +32,11 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     reason: "The data source calls a date column's transformer once with a sample.",
     normalize(it) {
-      const at = it.calls.findIndex(
-        ([name, value]) => name === 'transformer.from' && value === '2026-01-31T12:00:00.000Z',
-      );
-      return at === -1 ? it : { ...it, calls: it.calls.toSpliced(at, 2) };
+      const isSample = ([name, value]: unknown[] = []) =>
+        name === 'transformer.from' && value === '2026-01-31T12:00:00.000Z';
+      // The call of `to()` follows that of `from()`.
+      const calls = it.calls.filter((call, at) => !isSample(call) && !isSample(it.calls[at - 1]));
+      return { ...it, calls };
     },
   },
 
