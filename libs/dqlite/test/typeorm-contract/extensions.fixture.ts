@@ -146,7 +146,7 @@ const registered =
         return super.execute();
       }
     }
-    patch(QueryBuilder['queryBuilderRegistry'], name, (_, __, [it]) => new Registered(it));
+    patch(QueryBuilder['queryBuilderRegistry'], name, (_, __, [it]) => new Registered(it as never));
   };
 
 /** Keeps the tenant of a builder, from the time of its condition, in a place that `clone()` does not copy. */
@@ -219,11 +219,15 @@ export const EXTENSIONS: Record<string, Extension> = Object.fromEntries([
           return new Subclass(super.createQueryBuilder(...args));
         }
       }
-      patch(DataSource.prototype, 'createEntityManager', (_, db, [it]) => new Manager(db, it));
+      patch(
+        DataSource.prototype,
+        'createEntityManager',
+        (_, db, [it]) => new Manager(db as never, it as never),
+      );
     },
     "typeorm-transactional's createQueryBuilder()": (patch, db) =>
       patch(db, 'createQueryBuilder', (_, self, args) =>
-        DataSource.prototype.createQueryBuilder.apply(self, args),
+        DataSource.prototype.createQueryBuilder.apply(self, args as never),
       ),
     'a property of the expression map': remembered(
       (it) => (it.expressionMap.tenant = request.tenant),
@@ -244,7 +248,7 @@ export const EXTENSIONS: Record<string, Extension> = Object.fromEntries([
       }
       patch(QueryBuilder.prototype, 'clone', (call) => call());
       patch(QueryBuilder['queryBuilderRegistry'], 'DeleteQueryBuilder', (_, __, [it]) =>
-        Object.assign(new Scoped(it), request),
+        Object.assign(new Scoped(it as never), request),
       );
     },
     'fields of an INSERT builder': (patch) => {
@@ -258,7 +262,7 @@ export const EXTENSIONS: Record<string, Extension> = Object.fromEntries([
         }
       }
       const registry = QueryBuilder['queryBuilderRegistry'];
-      patch(registry, 'InsertQueryBuilder', (_, __, [it]) => new Buffered(it));
+      patch(registry, 'InsertQueryBuilder', (_, __, [it]) => new Buffered(it as never));
     },
     "SelectQueryBuilder's execute()": before(SelectQueryBuilder, 'execute'),
     'an accessor of the expression map': (patch, db) =>
@@ -312,9 +316,9 @@ export const EXTENSIONS: Record<string, Extension> = Object.fromEntries([
         if (builder.expressionMap.valuesSet.views === 7) throw new RangeError('Over the quota');
         return result;
       }),
-    'a registered UPDATE builder': registered('UpdateQueryBuilder', UpdateQueryBuilder),
+    'a registered UPDATE builder': registered('UpdateQueryBuilder', UpdateQueryBuilder as never),
     'a registered DELETE builder': registered('DeleteQueryBuilder', DeleteQueryBuilder),
-    'a registered INSERT builder': registered('InsertQueryBuilder', InsertQueryBuilder),
+    'a registered INSERT builder': registered('InsertQueryBuilder', InsertQueryBuilder as never),
   }),
 ]);
 

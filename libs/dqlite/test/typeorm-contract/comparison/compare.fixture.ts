@@ -58,7 +58,8 @@ export async function compare(
         }
       } catch (failure) {
         const details = show({ error, ours: ours.statements, theirs: theirs.statements });
-        failure.message = `${theirs.title} on ${engine}: ${failure.message}\n${details}`;
+        (failure as Error).message =
+          `${theirs.title} on ${engine}: ${(failure as Error).message}\n${details}`;
         throw failure;
       }
     }
@@ -88,7 +89,8 @@ async function observeOracle(scenario: Scenario) {
   try {
     await db.synchronize();
     const statements: Statement[] = [];
-    db.logger.logQuery = (sql, parameters = []) => statements.push({ sql, parameters });
+    db.logger.logQuery = (sql, parameters = []) =>
+      statements.push({ sql, parameters: parameters as unknown[] });
     const expected = await observe({ db, application, statements }, scenario);
     return { expected, copy: new LargeCopy(db, scenario.model) };
   } finally {

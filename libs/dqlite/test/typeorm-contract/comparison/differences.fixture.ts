@@ -108,7 +108,7 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'A list of parameters can have a Date, which better-sqlite3 cannot bind.',
     adjustOracle: () =>
       wrap(driver, 'escapeQueryWithParameters', (proceed, ...args) => {
-        const [sql, values] = proceed(...args);
+        const [sql, values] = proceed(...args) as [string, unknown[]];
         const stored = (it: Date) => DateUtils.mixedDateToUtcDatetimeString(it);
         return [sql, values.map((it) => (it instanceof Date ? stored(it) : it))];
       }),

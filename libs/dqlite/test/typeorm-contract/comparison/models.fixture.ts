@@ -143,7 +143,7 @@ export const timeValue = (model: Model, time: Date): Date | string =>
 export function parameterOf(model: Model, field: Field, n: number): unknown {
   const value = valueOf(model, field, n);
   const isTransformed = model.transformer && (field === 'at' || field === 'copy');
-  return isTransformed ? TRANSFORMERS[model.transformer].to(value as Date) : value;
+  return isTransformed ? TRANSFORMERS[model.transformer ?? 'iso'].to(value as Date) : value;
 }
 
 export function sampleOf(model: Model, n: number, variant = n): ObjectLiteral {
@@ -163,7 +163,7 @@ export function entitiesOf(model: Model, code: ApplicationCode): EntitySchema[] 
     code.call(`transformer.${direction}`, value);
     // TypeORM can apply `to` to its own result.
     if (direction === 'to' && !(value instanceof Date)) return value;
-    return TRANSFORMERS[model.transformer][direction](value);
+    return TRANSFORMERS[model.transformer ?? 'iso'][direction](value);
   };
   const time = {
     type: model.timeType,
@@ -198,7 +198,7 @@ export function entitiesOf(model: Model, code: ApplicationCode): EntitySchema[] 
     },
     embeddeds: model.embedded && {
       [model.embedded]: {
-        schema: new EntitySchema({ name: 'Period', columns: timeColumn }),
+        schema: new EntitySchema({ name: 'Period', columns: timeColumn as never }),
         prefix: false,
       },
     },
@@ -225,7 +225,7 @@ export function entitiesOf(model: Model, code: ApplicationCode): EntitySchema[] 
     columns: { ...keyColumns(model.ownerKey), tenant: { type: 'integer' } },
     relations: { samples: { type: 'one-to-many', target: 'Sample', inverseSide: 'owner' } },
   };
-  return [sample, owner].map((options) => new EntitySchema<ObjectLiteral>(options));
+  return [sample, owner].map((options) => new EntitySchema<ObjectLiteral>(options as never));
 }
 
 /** Creates the indexes that the entities do not declare, as a migration would, and inserts the first rows. */

@@ -109,7 +109,11 @@ export class Call {
 
   get options(): orm.FindManyOptions {
     const { relation } = this.shape;
-    return { where: this.where, order: this.order, relations: relation && { [relation]: true } };
+    return {
+      where: this.where,
+      order: this.order,
+      ...(relation && { relations: { [relation]: true } }),
+    };
   }
 
   get key(): orm.ObjectLiteral {

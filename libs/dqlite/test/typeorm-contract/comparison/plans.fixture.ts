@@ -83,7 +83,7 @@ export class LargeCopy implements Disposable {
       } finally {
         this.db.exec('ROLLBACK');
       }
-      steps += statement.stat('vmStep');
+      steps += Object(statement).stat('vmStep');
     }
     return { steps, scans: scansTable(plans), plans };
   }

@@ -87,7 +87,7 @@ export async function observe(
 
   await fill(db, model);
   using installed = new DisposableStack();
-  db.subscribers.push(...subscribers.map((name) => SUBSCRIBERS[name](application)));
+  db.subscribers.push(...[...subscribers].map((name) => SUBSCRIBERS[name](application)));
   for (const [at, step] of steps.entries()) {
     if (filter?.firstStep === at) installed.use(installFilter(db, filter, application));
     const work: Work = async (manager) => {
